@@ -11,13 +11,22 @@ import (
 // GiveUpLost deletes, for good, each blob of an erasure-coded volume for which too few shards can be read now. server is the
 // volume's primary. It reads the whole volume, and returns how many blobs it has deleted, also with an error.
 func (c *Client) GiveUpLost(ctx context.Context, server string, id uint32) (blobs int64, err error) {
+	return c.giveUpBlobs(ctx, server, id, wire.StepGiveUp)
+}
+
+// GiveUpDamaged is GiveUpLost for the blobs that are damaged on every member of a volume.
+func (c *Client) GiveUpDamaged(ctx context.Context, server string, id uint32) (blobs int64, err error) {
+	return c.giveUpBlobs(ctx, server, id, wire.StepGiveUpDamaged)
+}
+
+func (c *Client) giveUpBlobs(ctx context.Context, server string, id uint32, step wire.ErasureStep) (blobs int64, err error) {
 	var who wire.ServerIdentity
 	err = c.GetJSON(ctx, server, wire.PathIdentity, &who)
 	path := wire.CommandPath(wire.PathErasure, who.Name, who.Cluster)
 	status := wire.ErasureStatus{Running: true}
 	for status.Running && err == nil {
 		status = wire.ErasureStatus{}
-		err = c.PostJSON(ctx, server, path, wire.ErasureOrder{Step: wire.StepGiveUp, ID: id}, &status)
+		err = c.PostJSON(ctx, server, path, wire.ErasureOrder{Step: step, ID: id}, &status)
 	}
 	if err == nil && status.Error != "" {
 		err = errors.New(status.Error)

@@ -21,6 +21,8 @@ type VolumeLog struct {
 	Length int64 // committed bytes when it was opened
 	// Keep asks the servers to keep the file after a compaction, as long as reads follow each other closely.
 	Keep bool
+	// Salvage asks the servers to mark the records that no copy has intact, so that a bad sector does not fail the read.
+	Salvage bool
 
 	c          *Client
 	current    bool     // see IsCurrent
@@ -112,6 +114,9 @@ func (l *VolumeLog) readFrom(ctx context.Context, server string, p []byte, offse
 	path := fmt.Sprintf("%s?volumeId=%d&generation=%s&offset=%d&length=%d", wire.PathVolumeLog, l.ID, l.generation, offset, len(p))
 	if l.Keep {
 		path += "&keep=true"
+	}
+	if l.Salvage {
+		path += "&salvage=true"
 	}
 	o := outgoing{method: fasthttp.MethodGet, host: server, path: path, idempotent: true}
 	cn, err := l.c.start(ctx, &o)

@@ -33,14 +33,11 @@ func (s *Set) Seed(v *Volume, epoch uint64, seed storage.Seed) error {
 	return err
 }
 
-// lostCookie goes into the tombstone of a blob whose cookie is unknown. Recovery would take a cookie of 0 for a torn header.
-const lostCookie = 1
-
 // GiveUp is Delete for a blob that storage.Volume.Live has listed as lost.
 func (v *Volume) GiveUp(n *storage.LiveNeedle) error {
 	op := operations.Get().(*operation)
 	defer op.release()
-	v.PrepareDelete(&op.Change, n.Key, lostCookie)
+	v.PrepareDelete(&op.Change, n.Key, storage.LostCookie)
 	op.GiveUp(n.Offset)
 	return v.do(op)
 }

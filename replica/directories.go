@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path"
 	"slices"
 
@@ -174,7 +175,7 @@ func CompareCopies(a, b *storage.Volume) int {
 // Supersedes reports whether the served copy of a volume is known to have everything that an older copy of its group has.
 func (s *Set) Supersedes(old *storage.Volume) bool {
 	v, ok := s.Volume(old.ID())
-	if !ok || v.Member() == nil || v.Collection() != old.Collection() || v.Unwritable() != nil {
+	if !ok || v.Member() == nil || v.Collection() != old.Collection() || v.Unwritable() != nil || v.HasMarks() {
 		return false
 	}
 	status, before := v.Member().Status(), wholeIn(old)
@@ -186,6 +187,11 @@ const moveTailBytes, moveRounds = 1 << 20, 8
 
 // Move moves a volume into the directory with this ordinal. Writes fail for a moment at the end, as when a volume is full.
 func (s *Set) Move(ctx context.Context, v *Volume, dir int, own storage.Identity) error {
+	return s.MoveWith(ctx, v, dir, own, nil)
+}
+
+// MoveWith is Move with storage.Move.FillFrom, unless others is nil.
+func (s *Set) MoveWith(ctx context.Context, v *Volume, dir int, own storage.Identity, others io.ReaderAt) error {
 	done, ok := s.beginRewrite(v)
 	if !ok {
 		return fmt.Errorf("volume %d: %w", v.ID(), storage.ErrCompacting)
@@ -194,6 +200,9 @@ func (s *Set) Move(ctx context.Context, v *Volume, dir int, own storage.Identity
 	move, err := s.BeginMove(v.Volume, dir, own)
 	if err != nil {
 		return fmt.Errorf("volume %d: %w", v.ID(), err)
+	}
+	if others != nil {
+		move.FillFrom(others)
 	}
 	turn := func(dir string, bytes int) error {
 		if s.cfg.MoveTurn == nil {

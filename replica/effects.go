@@ -57,7 +57,7 @@ func (v *Volume) Do(e *replication.Effect) (err error) {
 	case replication.EffectWrite:
 		// What comes while this copy catches up has been on another one's disk for a while.
 		m := v.Member()
-		err = v.log.Write(e.Offset, e.Bytes, m != nil && !m.Status().InSync)
+		err = v.log.Replicate(e.Offset, e.Bytes, m != nil && !m.Status().InSync)
 		switch {
 		case err != nil:
 		case e.Sync:
@@ -154,8 +154,8 @@ func (m *Member) publish() {
 	}
 	s := m.group.Status()
 	m.status.Store(&s)
-	if s.InSync && len(s.Config.Members) > 1 && m.disk == writable && m.v.HasAside() {
-		m.dropAside()
+	if m.disk == writable {
+		m.v.DropAsideIfWhole()
 	}
 	if old == nil || old.Config.Epoch == s.Config.Epoch && old.InSync == s.InSync {
 		return

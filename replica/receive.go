@@ -9,11 +9,19 @@ import (
 
 // ReadLogOf reads what is shipped: see link.Source.
 func (v *Volume) ReadLogOf(offset int64, p []byte, of *replication.Origin) (int, error) {
-	var origin storage.Origin
-	if of != nil {
-		origin = storage.Origin(*of)
+	return v.ReadLog(offset, p, originOf(of))
+}
+
+// SalvageLogOf is ReadLogOf with storage.Volume.SalvageLog.
+func (v *Volume) SalvageLogOf(offset int64, p []byte, of *replication.Origin) ([]storage.Damage, error) {
+	return v.SalvageLog(offset, p, originOf(of))
+}
+
+func originOf(of *replication.Origin) storage.Origin {
+	if of == nil {
+		return storage.Origin{}
 	}
-	return v.ReadLog(offset, p, origin)
+	return storage.Origin(*of)
 }
 
 // maxQuickBytes bounds the appends that are taken by who reads them from the connection.
@@ -45,7 +53,7 @@ func (s *Set) Receive(from replication.Server, f link.Frame) {
 	}
 	if m := s.Member(f.Volume); m != nil {
 		kind := f.Message.Kind
-		if kind == replication.MsgSync && m.v.LostEnd() {
+		if kind == replication.MsgSync && m.v.isBeyondRepair() {
 			m.beginAnew()
 		}
 		quick := kind == replication.MsgAck || kind == replication.MsgAppend && len(f.Message.Bytes) <= maxQuickBytes

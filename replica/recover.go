@@ -29,6 +29,12 @@ func (m *Member) recover() {
 // restart has the group begin anew with what is on the disk, as a restart of the server would.
 func (m *Member) restart() (done bool, err error) {
 	m.v.unsynced = nothing
+	// Half a record may be the reason for the failure. The primary sends other bytes once it has found its damage.
+	if log := m.v.log; m.Status().Role == replication.Outside && log.Whole() < log.End() {
+		if err := log.Truncate(log.Whole()); err != nil {
+			return false, err
+		}
+	}
 	if err := m.v.log.Sync(); err != nil {
 		return false, err
 	}

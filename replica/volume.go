@@ -26,6 +26,7 @@ type Volume struct {
 	flying      atomic.Bool  // flight is not nil, for those that queue something
 	evicted     atomic.Bool  // see Set.Evict: whatever its group decides from now on has no effect
 	joinsLate   atomic.Bool  // see Set.Join
+	renewable   atomic.Bool  // see AllowRenewal
 	movingUntil atomic.Int64 // an Instant until which its member keeps its promises without a writer: see Set.Move
 	unflushed   atomic.Bool  // checksums of the only copy wait for the clock
 

@@ -30,6 +30,7 @@ func (v *Volume) Get(key blob.Key, cookie blob.Cookie, scratch []byte) (n Needle
 	switch h := record.ParseHeader(b); {
 	case h.Key != key || h.Size != size:
 		return n, buf, &CorruptError{Path: c.dat.Name(), Offset: offset, Reason: record.ErrOther.Error()}
+	case h.Cookie == record.UnknownCookie && record.IsMarked(v.superblock.Version, b): // Decode reports it
 	case h.Cookie != cookie: // before the checksum, so that damage tells a stranger nothing
 		return n, buf, ErrNotFound
 	}
@@ -86,11 +87,21 @@ func (v *Volume) CookieOf(key blob.Key) (cookie blob.Cookie, live bool, err erro
 	return h.Cookie, true, err
 }
 
+// SumWithCookie returns the sum that the record at an offset would have with another cookie, 0 if that is not known.
+func (v *Volume) SumWithCookie(offset int64, cookie blob.Cookie) record.Sum {
+	return record.SumWithCookie(v.dat(), v.superblock.Version, offset, cookie)
+}
+
 // readHeaderOf reads a header that must have the key and the size that the index says.
 func readHeaderOf(f vfs.File, offset int64, key blob.Key, size Size) (record.Header, error) {
 	h, err := record.ReadHeader(f, offset)
 	if err == nil && (h.Key != key || h.Size != size) {
 		err = &CorruptError{Path: f.Name(), Offset: offset, Reason: record.ErrOther.Error()}
+	}
+	if err == nil && h.Cookie == record.UnknownCookie && size > 0 {
+		if b := make([]byte, record.MarkSize); record.ReadFull(f, b, offset) == nil && record.IsMarked(CurrentVersion, b) {
+			err = &CorruptError{Path: f.Name(), Offset: offset, Reason: record.ErrMarked.Error()}
+		}
 	}
 	return h, err
 }

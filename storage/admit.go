@@ -47,7 +47,7 @@ func (l *Log) admitAgainstDisk(c *Change) error {
 	}
 	offset := int64(loc.Offset) * record.Alignment
 	if c.lostAt != 0 {
-		if offset != c.lostAt || offset >= shardedEnd(l.v.dat()) {
+		if offset != c.lostAt {
 			return ErrNotFound
 		}
 		c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, 0)

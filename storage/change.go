@@ -40,7 +40,7 @@ func (v *Volume) PrepareDelete(c *Change, key blob.Key, cookie blob.Cookie) {
 	c.rec.Length = record.LengthOf(v.superblock.Version, 0)
 }
 
-// GiveUp turns a prepared delete into one that reads nothing, for a blob in shards that are lost. It takes effect only while the
+// GiveUp turns a prepared delete into one that reads nothing, for a blob that is lost. It takes effect only while the
 // blob's record begins at an offset of the file.
 func (c *Change) GiveUp(offset int64) { c.lostAt = offset }
 

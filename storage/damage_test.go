@@ -210,13 +210,12 @@ func TestFlippedBit(t *testing.T) {
 						want.keys[r.Key] = gone // to whom has the right one
 					case "key":
 						want.indexed = state.hasIdx
-						want.damaged = last && state.hasIdx
 						if want.keys[r.Key] = corrupt; !state.hasIdx {
 							want.keys[r.Key], want.forged[r.Key|1<<63] = gone, true
 						}
 					default:
 						want.keys[r.Key] = corrupt
-						want.damaged = last || !state.hasIdx
+						want.damaged = !state.hasIdx
 						want.indexed = state.hasIdx
 						lengthLost := place.name == "size" || place.name == "data size" || place.name == "flags"
 						switch {
@@ -447,7 +446,7 @@ func TestLostEnd(t *testing.T) {
 func TestSideFiles(t *testing.T) {
 	killed, clean, live := standardVolume(t)
 	length := int64(len(clean.dat))
-	newer, err := json.Marshal(meta{Version: metaVersionHollow + 1})
+	newer, err := json.Marshal(meta{Version: metaVersionMarked + 1})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -464,8 +463,9 @@ func TestSideFiles(t *testing.T) {
 		{"damaged .vif", volumeFiles{clean.dat, clean.idx, nil, []byte("{")}, outcome{length: length, damaged: true}},
 		{"no superblock", volumeFiles{[]byte{}, clean.idx, clean.meta, nil}, outcome{refused: true}},
 		{"half a superblock", volumeFiles{clean.dat[:5], clean.idx, clean.meta, nil}, outcome{refused: true}},
-		{"version 0", volumeFiles{append([]byte{0}, clean.dat[1:]...), clean.idx, clean.meta, nil}, outcome{refused: true}},
-		{"version 4", volumeFiles{append([]byte{4}, clean.dat[1:]...), clean.idx, clean.meta, nil}, outcome{refused: true}},
+		{"version 0", volumeFiles{append([]byte{0}, clean.dat[1:]...), clean.idx, nil, nil}, outcome{refused: true}},
+		{"version 0, with the spare in .meta", volumeFiles{append([]byte{0}, clean.dat[1:]...), clean.idx, clean.meta, nil}, outcome{length: length}},
+		{"version 4", volumeFiles{append([]byte{4}, clean.dat[1:]...), clean.idx, nil, nil}, outcome{refused: true}},
 	} {
 		t.Run(row.name, func(t *testing.T) { wantOutcome(t, row.files, live, row.want) })
 	}

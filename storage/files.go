@@ -56,7 +56,7 @@ func (f Files) create(head []byte, m meta, cfg Config) (v *Volume, err error) {
 	if info, err := f.FS.Stat(base + ".dat"); ignoreMissing(err) != nil || err == nil && (!info.Mode().IsRegular() || info.Size() >= SuperblockSize) {
 		return nil, fmt.Errorf("create volume %s: %w", base, cmp.Or(err, ErrVolumeExists))
 	}
-	m.Synced = cfg.Sync == SyncAlways
+	m.Synced, m.Superblock = cfg.Sync == SyncAlways, head[:SuperblockSize]
 	if err = m.write(f.FS, base+".meta"); err == nil {
 		var idx vfs.File
 		if idx, err = f.FS.OpenFile(base+".idx", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640); err == nil {

@@ -77,7 +77,7 @@ func (v *Volume) Unlinked() bool {
 
 func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {
 	n := LiveNeedle{Needle: Needle{Key: key}, Offset: before + int64(loc.Offset)*record.Alignment}
-	length := record.HeaderSize + int64(loc.Size) + record.TrailerLength(v.superblock.Version)
+	length := record.LengthOf(v.superblock.Version, Size(loc.Size))
 	if verify && length <= int64(len(scratch)) {
 		err := v.verifyLive(file, &n, loc, scratch[:length])
 		return n, err
@@ -105,6 +105,9 @@ func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.L
 // verifyLive reads a record at once into b, which is as long.
 func (v *Volume) verifyLive(file vfs.File, n *LiveNeedle, loc index.Location, b []byte) error {
 	if err := record.ReadFull(file, b, n.Offset); err != nil {
+		if vfs.IsUnreadable(err) { // the header may be in another page
+			n.Cookie, _, _ = v.CookieOf(n.Key)
+		}
 		return err
 	}
 	h := record.ParseHeader(b)

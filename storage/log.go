@@ -61,9 +61,9 @@ func (l *Log) Append(batch []*Change, noPuts error) error {
 	if err == nil {
 		end = l.accept(batch, noPuts)
 		if slices.ContainsFunc(l.accepted, func(c *Change) bool { return !c.Delete }) {
-			err = l.write()
+			err = l.retryAppend(l.write)
 		} else {
-			err = l.v.writeTombstones(l.write)
+			err = l.retryAppend(func() error { return l.v.writeTombstones(l.write) })
 		}
 	}
 	if err != nil {

@@ -94,6 +94,7 @@ func (l *Log) install(s *Successor, published int64) error {
 	_ = l.idx.Idx.Close() // nobody needs what is in it
 	s.idx.CRCName = l.idx.CRCName
 	l.idx, l.end, l.uncut, s.phase = s.idx, s.end, false, installed
+	v.rows.Store(new(l.idx.File))
 	l.running = record.Running{} // its offsets are those of the old file
 	return err
 }
@@ -103,6 +104,7 @@ func (l *Log) install(s *Successor, published int64) error {
 func (s *Successor) decide(published int64) error {
 	err := s.v.changeMeta(func(m *meta) bool {
 		m.Compacted, m.Origin, m.Hollow = &s.idx.Super.Revision, s.content.origin.kept(), 0
+		m.Marked, m.Superblock = 0, s.v.spareOf(s.content) // only intact records are copied
 		m.Revision, m.Clean = s.idx.Super.Revision, &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}
 		return true
 	})

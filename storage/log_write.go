@@ -12,7 +12,12 @@ import (
 // checked as far as they are whole. After an error, ErrCorrupt or the disk's, the bytes are not part of the log; a disk that
 // fails makes the volume read-only. old says that the bytes have been on the other copy's disk for a while, so that their
 // sums are record.Secondhand.
-func (l *Log) Write(offset int64, b []byte, old bool) error {
+func (l *Log) Write(offset int64, b []byte, old bool) error { return l.take(offset, b, old, false) }
+
+// Replicate is Write that also accepts records with the mark of SalvageLog.
+func (l *Log) Replicate(offset int64, b []byte, old bool) error { return l.take(offset, b, old, true) }
+
+func (l *Log) take(offset int64, b []byte, old, takesMarks bool) error {
 	if offset != l.End() {
 		return fmt.Errorf("append to volume %d at byte %d, which is %d long", l.v.id, offset, l.End())
 	}
@@ -20,8 +25,10 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 	err := l.cut()
 	if err == nil {
 		write := func() error {
-			_, err := l.v.dat().WriteAt(b, at)
-			return err
+			return l.retryAppend(func() error {
+				_, err := l.v.dat().WriteAt(b, at)
+				return err
+			})
 		}
 		if l.whole == at && onlyTombstones(b, l.v.superblock.Version) {
 			err = l.v.writeTombstones(write)
@@ -33,7 +40,12 @@ func (l *Log) Write(offset int64, b []byte, old bool) error {
 	whole, entries := l.whole, l.Pending()
 	if err == nil {
 		l.end += int64(len(b))
-		err = l.parse(b, at, old)
+		var marked []Damage
+		if err = l.parse(b, at, old, &marked); err == nil && len(marked) > 0 && !takesMarks {
+			err = &CorruptError{Path: l.v.dat().Name(), Offset: marked[0].Offset, Reason: marked[0].Reason}
+		} else if err == nil {
+			err = l.v.noteMarks(marked)
+		}
 	}
 	if err == nil {
 		return nil
@@ -62,8 +74,9 @@ func onlyTombstones(b []byte, version Version) bool {
 // aroundBytes is the window for the header and the attributes of a record.
 const aroundBytes = 4 << 10
 
-// parse notes the records that are whole now; b are the file's bytes from at on, and old is that of Write.
-func (l *Log) parse(b []byte, at int64, old bool) error {
+// parse notes the records that are whole now; b are the file's bytes from at on, and old is that of Write. It adds the
+// lost records to marked.
+func (l *Log) parse(b []byte, at int64, old bool, marked *[]Damage) error {
 	version := l.v.superblock.Version
 	inMemory := record.ScannerOver(l.v.dat(), version, b, at)
 	l.running.Add(b, at)
@@ -88,6 +101,8 @@ func (l *Log) parse(b []byte, at int64, old bool) error {
 				l.running = record.BeginRunning(version, b[l.whole-at:], l.whole)
 			}
 			return l.checkFront(&r)
+		case verdict == record.Marked:
+			*marked = append(*marked, markedAt(r))
 		}
 		l.running = record.Running{}
 		e := idxfile.EntryOf(r.Header, l.whole, s.Sum(r))
@@ -108,7 +123,7 @@ func (l *Log) checkFront(r *record.Record) error {
 	if l.v.superblock.Version == Version1 || r.Size == 0 || l.end-r.Offset < int64(len(b)) {
 		return nil
 	}
-	if err := record.ReadFull(l.v.dat(), b[:], r.Offset); err != nil {
+	if err := record.ReadFull(l.v.dat(), b[:], r.Offset); err != nil || record.IsMarked(l.v.superblock.Version, b[:]) {
 		return err
 	}
 	dataSize, err := record.SplitBody(b[record.HeaderSize:], int64(r.Size))

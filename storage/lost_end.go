@@ -1,9 +1,11 @@
 package storage
 
 import (
+	"os"
 	"path"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/storage/index"
 	"weed/storage/record"
 )
@@ -57,10 +59,10 @@ func (r *recovery) noteLostEnd(load idxLoad, datLength int64) error {
 // asideSuffix ends the names of the files that SetAside keeps.
 const asideSuffix = ".damaged"
 
-// SetAside is Reopen for a volume that has LostEnd, or is Foreign: an empty one takes its place, to be filled from another copy. The old files
+// SetAside is Reopen for a volume that is DamagedWhenOpened or Foreign: an empty one takes its place, to be filled from another copy. The old files
 // stay under other names until DropAside, since that copy may fail before it is done.
 func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
-	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.foreign }, func(old *Volume) (*Volume, error) {
+	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.DamagedWhenOpened() || v.foreign }, func(old *Volume) (*Volume, error) {
 		// The log goes first, durably. Without its other files it would pass for a whole one.
 		for _, ext := range []string{".dat", ".idx", ".crc", ".sum", ".meta"} {
 			if err := ignoreMissing(old.fs.Rename(old.base+ext, old.base+ext+asideSuffix)); err != nil {
@@ -77,6 +79,11 @@ func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
 
 // HasAside reports whether files are left that SetAside has kept.
 func (v *Volume) HasAside() bool { return v.aside.Load() }
+
+// OpenAside opens the log that SetAside has kept, for reading.
+func (v *Volume) OpenAside() (vfs.File, error) {
+	return v.fs.OpenFile(v.base+".dat"+asideSuffix, os.O_RDONLY, 0)
+}
 
 // DropAside removes those files.
 func (v *Volume) DropAside() error {

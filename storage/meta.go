@@ -11,12 +11,14 @@ import (
 )
 
 // The layouts of `.meta`: the second is written while a compaction has been decided and may be unfinished, the third
-// when there is an origin, the fourth while the log is hollow, so that no older program takes the files for what they are not.
+// when there is an origin, the fourth while the log is hollow, the fifth while it has marks of lost records, so that no older program
+// takes the files for what they are not.
 const (
 	metaVersion          = 1
 	metaVersionCompacted = 2
 	metaVersionOrigin    = 3
 	metaVersionHollow    = 4
+	metaVersionMarked    = 5
 )
 
 // maxMetaBytes bounds what is read of a `.meta` or `.vif` file.
@@ -58,6 +60,10 @@ type meta struct {
 	Hollow int64 `json:"hollow,omitempty"`
 	// Holders is Coding.Holders. It has no meaning for a plain copy.
 	Holders []string `json:"holders,omitempty"`
+	// Marked is the offset in the file below which records may be marked as lost.
+	Marked int64 `json:"marked,omitempty"`
+	// Superblock is a spare of the first bytes of a plain log. Without it, one bad sector there would cost all blobs.
+	Superblock []byte `json:"superblock,omitempty"`
 }
 
 type cleanMark struct {
@@ -72,8 +78,8 @@ func readMeta(fsys vfs.FS, name string) (*meta, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	if m.Version < metaVersion || m.Version > metaVersionHollow {
-		return nil, fmt.Errorf("%s has version %d, this program reads %d: use a newer one", name, m.Version, metaVersionHollow)
+	if m.Version < metaVersion || m.Version > metaVersionMarked {
+		return nil, fmt.Errorf("%s has version %d, this program reads %d: use a newer one", name, m.Version, metaVersionMarked)
 	}
 	return &m, nil
 }
@@ -90,6 +96,9 @@ func (m *meta) write(fsys vfs.FS, name string) error {
 	}
 	if m.Hollow > 0 {
 		m.Version = metaVersionHollow
+	}
+	if m.Marked > 0 {
+		m.Version = metaVersionMarked
 	}
 	text, err := json.Marshal(m)
 	if err != nil {
@@ -113,6 +122,7 @@ func (v *Volume) changeMeta(change func(*meta) bool) error {
 		return record.DiskError(err)
 	}
 	v.meta = m
+	v.marked.Store(m.Marked > 0)
 	return nil
 }
 
@@ -149,6 +159,9 @@ func readSmallFile(fsys vfs.FS, name string) ([]byte, error) {
 // readJSON decodes a small file; ok is false when it does not exist.
 func readJSON(fsys vfs.FS, name string, into any) (ok bool, err error) {
 	text, err := readSmallFile(fsys, name)
+	if vfs.IsUnreadable(err) {
+		return false, &CorruptError{Path: name, Offset: 0, Reason: err.Error()}
+	}
 	if err != nil {
 		return false, ignoreMissing(err)
 	}

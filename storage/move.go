@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
+	"path"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -20,13 +23,17 @@ import (
 //  2. The volume's writer ends. Finish copies the rest, gives the files their names as one, and removes the old files.
 //
 // Reads continue in the old log all the time. A crash at the end of step 2 leaves the volume in both directories, with the same bytes.
+//
+// A move into the volume's own directory gives the volume new files, and so new sectors. Damaged records are copied as lost: see SalvageLog.
 type Move struct {
 	s       *Store
 	v       *Volume
 	content *content // the log that is copied. A compaction or a truncation replaces it
+	source  vfs.File // reads that log
 	dir     int
 	to      Files
-	copied  int64
+	copied  int64    // up to this offset of the log's file, as a plain copy has it
+	marked  []Damage // the records that were copied as lost
 }
 
 const moveChunkBytes = 1 << 20
@@ -35,8 +42,12 @@ const moveChunkBytes = 1 << 20
 func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 	d, status := s.dirs[dir], s.Directories()[dir]
 	disk := d.writable()
+	stays := path.Clean(d.Path) == v.Directory()
+	if stays { // the old files free as much as the new files take, so the reserve may be used
+		status.FreeSlots, status.SpareBytes = 1, status.CopyBytes
+	}
 	switch {
-	case v.HasAside() || v.LostEnd():
+	case v.HasAside() && !stays || v.LostEnd():
 		return nil, fmt.Errorf("%w: it has lost the end of its log: volume.list shows what to do", ErrReadOnly)
 	case disk == nil || status.FreeSlots == 0:
 		return nil, fmt.Errorf("%w in %s", ErrNoSlot, d.Path)
@@ -44,7 +55,8 @@ func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 		return nil, &NoRoomError{Dir: d.Path, NeedBytes: v.StoredBytes(), RoomBytes: int64(status.SpareBytes)}
 	}
 	m := &Move{s: s, v: v, content: v.content.Load(), dir: dir, to: Files{disk, d.Path, v.collection, v.id}}
-	if _, err := disk.Stat(m.to.Base() + ".dat"); !errors.Is(err, fs.ErrNotExist) {
+	m.source = m.content.dat
+	if _, err := disk.Stat(m.to.Base() + ".dat"); !stays && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%w as %s.dat, which is not served: remove its files if it is an old copy", ErrVolumeExists, m.to.Base()), err)
 	}
 	if _, coded := v.Coding(); coded {
@@ -53,6 +65,25 @@ func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 		}
 	}
 	return m, m.to.Partial().Remove()
+}
+
+// FillFrom has the move take the pages that it can't read from the other copies. others fails with EIO where they can't read them either.
+func (m *Move) FillFrom(others io.ReaderAt) { m.source = filledFile{m.content.dat, others} }
+
+type filledFile struct {
+	vfs.File
+	others io.ReaderAt
+}
+
+func (f filledFile) ReadAt(p []byte, offset int64) (int, error) {
+	n, bad, err := vfs.ReadAround(f.File, p, offset)
+	for _, page := range bad {
+		from, to := max(page-offset, 0), min(page+vfs.PageBytes-offset, int64(n))
+		if _, err := f.others.ReadAt(p[from:to], offset+from); err != nil {
+			return int(from), err
+		}
+	}
+	return n, err
 }
 
 // StoredBytes returns the part of the log's size that is on this disk, and not in shards.
@@ -65,18 +96,59 @@ func (m *Move) Copy(ctx context.Context) (int64, error) {
 
 // CopyInTurns is Copy. It calls turn, also concurrently, before the disk of a directory reads or writes so many bytes. An error of turn ends it.
 func (m *Move) CopyInTurns(turn func(dir string, n int) error) (int64, error) {
-	before := m.copied
-	// The file of a coded copy has at least StoredBytes, and all of them are published.
-	end := m.v.StoredBytes()
-	err := m.copy(".dat", onDisk(m.content.dat), m.copied, end, turn)
-	if err == nil {
-		m.copied = max(end, before)
-	}
-	return m.copied - before, record.DiskError(err)
+	before, end := m.copied, m.v.SizeBytes()
+	err := m.copyLog(end, turn)
+	return max(m.copied-max(before, shardedEnd(m.content.dat)), 0), record.DiskError(err)
 }
 
-// copy copies a range of a file into the temporary file with this extension, durably.
-func (m *Move) copy(ext string, from vfs.File, offset, end int64, turn func(dir string, n int) error) error {
+// copyLog copies the log up to an offset.
+func (m *Move) copyLog(end int64, turn func(dir string, n int) error) error {
+	shift := int64(0)
+	if coded, ok := m.content.dat.(*codedFile); ok {
+		if m.copied == 0 {
+			if err := m.writeHead(coded); err != nil {
+				return err
+			}
+			m.copied = coded.code.End()
+		}
+		shift = coded.place(m.copied) - m.copied
+	}
+	err := m.copy(".dat", m.copied+shift, end+shift, turn, func(p []byte, offset int64) error {
+		marked, err := m.v.salvageFrom(m.content, m.source, p, offset-shift)
+		m.marked = append(m.marked[:min(len(m.marked), maxSuspects)], marked...)
+		return err
+	})
+	if err == nil {
+		m.copied = max(m.copied, end)
+	}
+	return err
+}
+
+// writeHead writes the head of a coded copy. If the old head is damaged, its rows come from the index file.
+func (m *Move) writeHead(old *codedFile) error {
+	v, version := m.v, m.v.superblock.Version
+	superblock := make([]byte, old.code.Begin)
+	if _, err := v.salvage(m.content, superblock, 0); err != nil {
+		return err
+	}
+	to, err := m.to.Partial().FS.OpenFile(m.to.Base()+".dat", os.O_RDWR|os.O_CREATE, 0o640)
+	if err != nil {
+		return err
+	}
+	err = (&codedFile{File: to, code: old.code}).writeHead(superblock, func(each func(idxfile.Entry)) error {
+		if old.entries(version, func(idxfile.Entry) {}) == nil {
+			return old.entries(version, each)
+		}
+		return v.rowsBetween(m.content, old.code.Begin, old.code.End(), func(row idxfile.Row) error {
+			each(row.Entry)
+			return nil
+		})
+	})
+	return errors.Join(err, to.Close())
+}
+
+// copy fills a range of the temporary file with this extension, durably.
+func (m *Move) copy(ext string, offset, end int64, turn func(dir string, n int) error, read func(p []byte, offset int64) error) error {
 	to, err := m.to.Partial().FS.OpenFile(m.to.Base()+ext, os.O_RDWR|os.O_CREATE, 0o640)
 	if err != nil {
 		return err
@@ -85,7 +157,7 @@ func (m *Move) copy(ext string, from vfs.File, offset, end int64, turn func(dir 
 	behind := vfs.WriteBehind{File: to, From: offset, Turn: func(n int) error { return turn(m.to.Dir, n) }}
 	for ; offset < end && err == nil; offset += moveChunkBytes {
 		chunk := buf[:min(moveChunkBytes, end-offset)]
-		if err = errors.Join(turn(m.v.Directory(), len(chunk)), record.ReadFull(from, chunk, offset)); err == nil {
+		if err = errors.Join(turn(m.v.Directory(), len(chunk)), read(chunk, offset)); err == nil {
 			_, err = to.WriteAt(chunk, offset)
 		}
 		if err == nil {
@@ -111,16 +183,16 @@ func (m *Move) copyRest() error {
 		return ErrCompacted
 	}
 	v.log.Flush(true)
-	dat := onDisk(m.content.dat)
-	size, err := dat.Size()
-	if v.log.uncut { // the bytes of a failed append must not come back
-		size = v.log.end
-		if coded, ok := m.content.dat.(*codedFile); ok {
-			size = coded.place(size)
-		}
+	placement := int64(record.PlacementOffset) // it may have changed since it was copied
+	if coded, ok := m.content.dat.(*codedFile); ok {
+		placement = coded.place(placement)
 	}
-	if err == nil { // a change of placement rewrites the superblock in place
-		err = errors.Join(m.copy(".dat", dat, 0, min(size, vfs.HoleBytes), atOnce), m.copy(".dat", dat, m.copied, size, atOnce))
+	err := m.copyLog(v.log.end, atOnce) // without the bytes of a failed append
+	if err == nil {
+		err = m.copy(".dat", placement, placement+1, atOnce, func(p []byte, _ int64) error {
+			p[0] = v.Placement().Byte()
+			return nil
+		})
 	}
 	for _, ext := range []string{".idx", ".crc"} {
 		if err == nil {
@@ -131,6 +203,9 @@ func (m *Move) copyRest() error {
 		return err
 	}
 	kept := v.currentMeta()
+	if len(m.marked) > 0 {
+		kept.Marked = v.SizeBytes()
+	}
 	return kept.write(m.to.Partial().FS, m.to.Base()+".meta")
 }
 
@@ -142,7 +217,10 @@ func (m *Move) copyFile(ext string) error {
 	}
 	size, err := from.Size()
 	if err == nil {
-		err = m.copy(ext, from, 0, size, atOnce)
+		err = m.copy(ext, 0, size, atOnce, func(p []byte, offset int64) error {
+			_, _, err := vfs.ReadAround(from, p, offset) // opening the volume rebuilds rows of zeros
+			return err
+		})
 	}
 	return errors.Join(err, from.Close())
 }
@@ -165,13 +243,17 @@ func (m *Move) switchOver() (v *Volume, err error) {
 	if now, _ := s.Volume(old.id); s.closed || now != old {
 		return nil, ErrNoVolume
 	}
+	stays := path.Clean(m.to.Dir) == old.Directory()
 	old.closeMeta(true) // a later change would be lost
 	if err = m.copyRest(); err == nil {
 		if err = m.to.Swap(); err == nil {
 			v, err = m.to.Open(s.cfg)
 		}
-		if err == nil && (v.LogLength() < old.LogLength() || v.DamagedWhenOpened() && old.ReadOnly()&CauseDamaged == 0) {
+		if err == nil && !stays && (v.LogLength() < old.LogLength() || v.DamagedWhenOpened() && old.ReadOnly()&CauseDamaged == 0) {
 			err = errors.Join(fmt.Errorf("the copy in %s is damaged: run volume.check -scrub", m.to.Dir), v.Close())
+		}
+		if err != nil && stays {
+			return nil, err // the old volume must not write its `.meta` over the new one
 		}
 		if err != nil {
 			err = errors.Join(err, m.to.remove(swapExtension), m.to.Remove(), m.to.FS.SyncDir(m.to.Dir))
@@ -182,9 +264,12 @@ func (m *Move) switchOver() (v *Volume, err error) {
 		return nil, err
 	}
 	// The old files go before the new files take a write. On a read-only disk they stay, and the longer log wins at the next start.
-	if err := errors.Join(old.files().Remove(), old.fs.SyncDir(old.Directory())); err != nil {
-		s.cfg.Logger.Warn("the old files of a moved volume are left", "volume", old.id, "error", err)
+	if !stays {
+		if err := errors.Join(old.files().Remove(), old.fs.SyncDir(old.Directory())); err != nil {
+			s.cfg.Logger.Warn("the old files of a moved volume are left", "volume", old.id, "error", err)
+		}
 	}
+	v.content.Load().noteDamage(m.marked...)
 	s.replace(func(all map[blob.VolumeID]*placedVolume) { all[old.id] = s.place(v, m.dir) })
 	old.closeOnce.Do(func() {
 		_ = old.log.idx.Close()            // the file is gone
@@ -200,4 +285,9 @@ func (v *Volume) closeMeta(closed bool) {
 }
 
 // Abort removes the temporary files.
-func (m *Move) Abort() error { return m.to.Partial().Remove() }
+func (m *Move) Abort() error {
+	if _, err := m.to.FS.Stat(m.to.Base() + swapExtension); err == nil && path.Clean(m.to.Dir) == m.v.Directory() {
+		return nil // they are the volume now, and the next opening gives them their names
+	}
+	return m.to.Partial().Remove()
+}

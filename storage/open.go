@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,6 +49,7 @@ func (f Files) Open(cfg Config) (*Volume, error) {
 	if _, err := v.fs.Stat(v.base + ".dat" + asideSuffix); err == nil {
 		v.aside.Store(true)
 	}
+	v.rows.Store(new(r.idx.File))
 	v.log = &Log{v: v, idx: r.idx, gaps: r.gaps, end: r.end, whole: r.end, lastNs: r.lastNs, inBatch: map[blob.Key]*Change{}}
 	return v, nil
 }
@@ -81,11 +83,14 @@ type recovery struct {
 	goodEnd int64  // of the last good record that the scan has found
 	lastNs  uint64 // timestamp of the last needle
 	lost    bool   // needles are missing that were acknowledged: both files stay as they are
+
+	wrongSuperblock bool
+	timeLost        bool // the last record does not say when it was appended
 }
 
 func (r *recovery) run() (err error) {
 	v := r.v
-	if v.superblock, err = record.ReadSuperblock(v.dat()); err != nil {
+	if v.superblock, err = r.readSuperblock(); err != nil {
 		return err
 	}
 	if v.superblock.Version == Version1 {
@@ -126,6 +131,12 @@ func (r *recovery) run() (err error) {
 	}
 	r.idx.Trim()
 	v.setLength(r.end)
+	if r.wrongSuperblock {
+		v.content.Load().noteDamage(Damage{Offset: WholeCopy, Reason: "the superblock is damaged"})
+	}
+	if r.timeLost { // an earlier time would let a volume with a time to live expire too soon
+		r.lastNs = max(r.lastNs, uint64(v.cfg.Now().UnixNano()))
+	}
 	if r.lastNs > 0 {
 		v.stats.modifiedAtUnix.Store(int64(r.lastNs / 1e9))
 	}
@@ -133,7 +144,46 @@ func (r *recovery) run() (err error) {
 		r.idx.Err = err
 		v.cfg.Logger.Error("index file can't be completed; the next start tries again", "volume", v.id, "error", err)
 	}
-	return r.noteSync()
+	if err := r.noteSync(); err != nil {
+		return err
+	}
+	if v.Unwritable() == nil && r.adopted() {
+		_ = v.keepSuperblock() // on a full disk a later start does it
+	}
+	return nil
+}
+
+// readSuperblock takes the spare in `.meta` if the first bytes of the log are damaged.
+func (r *recovery) readSuperblock() (Superblock, error) {
+	v := r.v
+	super, err := record.ReadSuperblock(v.dat())
+	if size, _ := v.dat().Size(); size < SuperblockSize || !errors.Is(err, ErrCorrupt) && !vfs.IsUnreadable(err) {
+		return super, err
+	}
+	if m, _ := readMeta(v.fs, v.base+".meta"); m != nil {
+		if spare, invalid := record.ParseSuperblock(m.Superblock); invalid == nil {
+			v.cfg.Logger.Warn("the superblock of a volume is damaged: its spare is used", "volume", v.id, "error", err)
+			r.wrongSuperblock = !vfs.IsUnreadable(err)
+			return spare, nil
+		}
+	}
+	return super, err
+}
+
+// spareOf returns what `.meta` keeps of the superblock of a log.
+func (v *Volume) spareOf(c *content) []byte {
+	if _, coded := c.dat.(*codedFile); coded {
+		return nil
+	}
+	return v.superblockOf(c).AppendBinary(nil)
+}
+
+func (v *Volume) keepSuperblock() error {
+	return v.changeMeta(func(m *meta) bool {
+		before := m.Superblock
+		m.Superblock = v.spareOf(v.content.Load())
+		return !bytes.Equal(before, m.Superblock)
+	})
 }
 
 // noteSync writes down under which policy the entries come that are appended from now on. What is there was
@@ -170,6 +220,7 @@ func (r *recovery) readMeta(datLength int64) error {
 	m.Revision = v.superblock.Revision
 	v.meta, v.foreign = *m, m.Foreign
 	v.hollowBelow.Store(m.Hollow)
+	v.marked.Store(m.Marked > 0)
 	v.content.Load().origin = r.origin() // nobody else knows the volume yet
 	v.readOnly.set(CauseOperator, m.ReadOnly)
 	if m.Clean == nil {
@@ -213,18 +264,10 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	scanner.Batched = r.adopted()
 	scanner.CookieOf = r.cookieOf
 	scanner.Elsewhere, scanner.Unsynced = v.meta.Elsewhere, !v.meta.Synced
-	if load.last != (idxfile.Entry{}) && load.last.At() >= shardedEnd(v.dat()) {
-		offset := load.last.At()
-		last, verdict, err := scanner.Check(offset)
-		if err != nil {
-			return err
-		}
-		if verdict == record.Good && load.last.Matches(last.Header) {
-			r.lastNs = last.AppendAtNs
-		} else {
-			r.damaged(&CorruptError{Path: v.dat().Name(), Offset: offset, Reason: "the last needle that the index file knows is bad"})
-		}
+	if err := r.checkLast(scanner, load.last); err != nil {
+		return err
 	}
+	var marked []Damage
 	from, err := r.restoreEntries(load.logEnd)
 	if err != nil {
 		return err
@@ -239,6 +282,9 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 			}
 		}
 		v.content.Load().apply(e)
+		if r.timeLost = rec.Marked; rec.Marked { // of very many, the first ones and the last are kept
+			marked = append(marked[:min(len(marked), maxSuspects)], markedAt(rec))
+		}
 		if good { // the gap that others leave makes the next start look again
 			e.Sum = scanner.Sum(rec) | record.Secondhand
 			r.idx.Recover(e)
@@ -256,6 +302,9 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	if r.lost || v.readOnly.load()&CauseFiles != 0 {
 		return nil
 	}
+	if err := v.noteMarks(marked); err != nil && !errors.Is(err, ErrNoSpace) {
+		return err
+	}
 	if t.Cut > 0 {
 		v.cfg.Logger.Warn("truncated a torn tail that was never acknowledged", "volume", v.id, "offset", t.End, "bytes", t.Cut)
 		if err := v.dat().Truncate(t.End); err != nil {
@@ -268,6 +317,30 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	// A killed process may have left bytes that no sync covers, and readers are about to see them.
 	if err := v.dat().Sync(); err != nil {
 		r.damaged(fmt.Errorf("sync %s: %w", v.dat().Name(), err))
+	}
+	return nil
+}
+
+// checkLast reads the last record that the index file knows.
+func (r *recovery) checkLast(scanner *record.Scanner, e idxfile.Entry) error {
+	v := r.v
+	if e == (idxfile.Entry{}) || e.At() < shardedEnd(v.dat()) {
+		return nil
+	}
+	last, verdict, err := scanner.Check(e.At())
+	damage := Damage{Offset: e.At(), Length: e.End(v.superblock.Version) - e.At(), Reason: "the last needle that the index file knows is bad"}
+	wasDurable := v.meta.Synced || damage.Offset+damage.Length <= r.durable
+	switch {
+	case err != nil && !vfs.IsUnreadable(err):
+		return err
+	case verdict == record.Good && e.Matches(last.Header):
+		r.lastNs = last.AppendAtNs
+	case err != nil, verdict == record.Marked, wasDurable:
+		// The index says what the record was, and where the log goes on. So it costs only its own blob, like any record before it.
+		r.timeLost = true
+		v.content.Load().noteDamage(damage)
+	default:
+		r.damaged(&CorruptError{Path: v.dat().Name(), Offset: damage.Offset, Reason: damage.Reason})
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package storage
 import (
 	"os"
 
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
@@ -30,14 +31,7 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 	case v.foreign:
 		check.looseBytes, check.looseLength = v.meta.Clean.IdxBytes, v.meta.Clean.DatBytes
 	}
-	loader := index.NewLoader()
-	load, err := loadIdx(r.idx.File, check, func(row *idxfile.Row) {
-		loader.Put(row.Key, row.Location())
-		if row.State == idxfile.Mended {
-			v.cfg.Logger.Warn("an entry of the index file was damaged, and is repaired", "volume", v.id, "entry", row.Number)
-		}
-		r.idx.Rewrite(*row)
-	})
+	loader, load, err := r.readIdx(check)
 	if err != nil {
 		return load, err
 	}
@@ -57,10 +51,10 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 		// What the index file knows was not synced either, and comes from the other copies if it is gone.
 		last := record.NewScanner(v.dat(), v.superblock.Version, datLength)
 		_, verdict, err := last.Check(load.last.At())
-		if err != nil {
+		if err != nil && !vfs.IsUnreadable(err) {
 			return load, err
 		}
-		bad = verdict != record.Good
+		bad = err == nil && verdict != record.Good && verdict != record.Marked
 	}
 	if v.meta.Synced && (load.beyond || bad) || load.beyond && !bad && datLength < r.durable {
 		// Entries follow a sync of what they point at, or a clean shutdown has synced it, so the log has lost its end since.
@@ -90,11 +84,34 @@ func (r *recovery) loadIdx(datLength int64) (idxLoad, error) {
 	return idxLoad{logEnd: check.firstNeedle}, nil
 }
 
+// readIdx loads the entries that can be believed. They end before a bad page that can't be rebuilt, because a file can't be truncated
+// within such a page.
+func (r *recovery) readIdx(check idxCheck) (*index.Loader, idxLoad, error) {
+	for file := r.idx.File; ; {
+		loader := index.NewLoader()
+		load, err := loadIdx(file, check, func(row *idxfile.Row) {
+			loader.Put(row.Key, row.Location())
+			if row.State == idxfile.Mended {
+				r.v.cfg.Logger.Warn("an entry of the index file was damaged, and is repaired", "volume", r.v.id, "entry", row.Number)
+			}
+			r.idx.Rewrite(*row)
+		})
+		if !vfs.IsUnreadable(err) || !r.v.diskWorks() {
+			load.rejected = load.rejected || file.Length < r.idx.Length
+			return loader, load, err
+		}
+		file.Length = vfs.PageOf(load.goodBytes)
+	}
+}
+
 func (v *Volume) pointsToItsNeedle(e idxfile.Entry) (bool, error) {
 	if e.At() < shardedEnd(v.dat()) {
 		return true, nil // it has its seal
 	}
 	h, err := record.ReadHeader(v.dat(), e.At())
+	if vfs.IsUnreadable(err) {
+		return true, nil // only the entry still knows what the sector held
+	}
 	return e.Matches(h), err
 }
 

@@ -64,15 +64,24 @@ func (v *Volume) setLength(bytes int64) {
 // ReadLog reads bytes of the log, committed or not, from a log offset on into all of p, as a log of an Origin has
 // them. ErrCompacted: this one is of another, and they lie below its Floor.
 func (v *Volume) ReadLog(offset int64, p []byte, of Origin) (int, error) {
+	c, at, err := v.locate(offset, of)
+	if err != nil {
+		return 0, err
+	}
+	return v.readFrom(c, at, p)
+}
+
+// locate returns the file that has a log offset of an Origin, and the offset in that file.
+func (v *Volume) locate(offset int64, of Origin) (*content, int64, error) {
 	c := v.content.Load()
 	if offset < c.origin.Floor && of != c.origin {
-		return 0, fmt.Errorf("volume %d: %w", v.id, ErrCompacted)
+		return nil, 0, fmt.Errorf("volume %d: %w", v.id, ErrCompacted)
 	}
 	at := offset - c.origin.Skipped
 	if at < v.superblock.Length() {
-		return 0, fmt.Errorf("the log of volume %d does not reach down to byte %d", v.id, offset)
+		return nil, 0, fmt.Errorf("the log of volume %d does not reach down to byte %d", v.id, offset)
 	}
-	return v.readFrom(c, at, p)
+	return c, at, nil
 }
 
 // ReadFile reads bytes of the log's file, as it is now, from a file offset on into all of p.

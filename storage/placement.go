@@ -35,6 +35,7 @@ func (l *Log) SetPlacement(p blob.Placement) error {
 		return fmt.Errorf("set the replication of volume %d: %w", v.id, record.DiskError(err))
 	}
 	v.placement.Store(&p)
+	_ = v.keepSuperblock() // else the next start does it
 	return nil
 }
 

@@ -72,7 +72,7 @@ func (s *Successor) create() (err error) {
 	defer v.successorMu.Unlock()
 	v.successor.Store(s)
 	head := make([]byte, s.end) // the extra part of the superblock stays
-	if err := errors.Join(v.files().remove(successorExtensions...), record.ReadFull(v.dat(), head, 0)); err != nil {
+	if err := errors.Join(v.files().remove(successorExtensions...), record.ReadFull(v.dat(), head[SuperblockSize:], SuperblockSize)); err != nil {
 		return err
 	}
 	copy(head, s.idx.Super.AppendBinary(nil))

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 )
 
 // damagedSuffix ends the names of the files of a volume that could not be opened, once a new copy has taken their place.
@@ -19,7 +20,7 @@ type unopenables struct {
 
 // note records the outcome of opening a volume. A directory may be opened again, with another disk.
 func (u *unopenables) note(f Files, err error) {
-	if errors.Is(err, ErrCorrupt) {
+	if errors.Is(err, ErrCorrupt) || vfs.IsUnreadable(err) {
 		u.files.Store(f.ID, f)
 	} else {
 		u.files.Delete(f.ID)

@@ -22,7 +22,7 @@ func TestCopyReplacesAVolumeThatCannotBeOpened(t *testing.T) {
 	s, log := open(), filepath.Join(dir, "7.dat")
 	_, err := s.Create(7, "", blob.Placement{}, blob.TTL{})
 	const damaged = "\x03\xff\xff\xff\xff\xff\xff\xff and the blobs"
-	if err = errors.Join(err, s.Close(), os.WriteFile(log, []byte(damaged), 0o600)); err != nil {
+	if err = errors.Join(err, s.Close(), os.Remove(filepath.Join(dir, "7.meta")), os.WriteFile(log, []byte(damaged), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	s = open()

@@ -26,6 +26,8 @@ type Volume struct {
 	content    atomic.Pointer[content]        // replaced when the log is cut below what was published, compacted, or reset
 	resets     atomic.Uint64                  // calls of Log.Reset that may have taken blobs away
 	log        *Log
+	rows       atomic.Pointer[idxfile.File] // the index file of the log, for rowsBetween
+	marked     atomic.Bool                  // see HasMarks
 	readOnly   causes
 	foreign    bool                      // made by another program
 	noRoom     atomic.Pointer[vfs.Usage] // of the disk when it had no room for an append, which Store.CheckSpace has not seen yet
@@ -66,6 +68,7 @@ type content struct {
 	beyond   []*index.Map // see openWide
 	origin   Origin
 	verified verifiedSet // of the log's large blobs
+	suspects
 
 	deletedCount, deletedBytes atomic.Uint64 // of needles that were deleted or replaced
 	expiredBytes               atomic.Uint64 // that the last scrub has met

@@ -30,6 +30,11 @@ func (t *Tree) Wasteful() []blob.VolumeID {
 	t.mu.RLock()
 	ids := slices.Collect(maps.Keys(t.wasteful))
 	for _, n := range t.nodes {
+		for i := range n.disks {
+			if id := blob.VolumeID(n.disks[i].NeedsVacuum); n.volumes[id] != nil {
+				ids = append(ids, id)
+			}
+		}
 		if !slices.ContainsFunc(n.disks, func(d wire.Disk) bool { return d.ShortBytes > 0 }) {
 			continue
 		}

@@ -226,6 +226,6 @@ func (l logSource) warm(id blob.VolumeID, offset, length int64, of *replication.
 	if v, ok := l.node.Store.Volume(id); ok {
 		buf := warmBuffers.Get().(*[]byte)
 		defer warmBuffers.Put(buf)
-		_, _ = v.ReadLogOf(offset, (*buf)[:length], of) // the link meets the same error when it reads the bytes
+		_ = l.readOld(v, offset, (*buf)[:length], of) // the link meets the same error when it reads the bytes
 	}
 }

@@ -245,7 +245,7 @@ func TestDamageOfAllCopies(t *testing.T) {
 	p.nodes[0].put(fid, content)
 	p.same()
 	flip(t, p.dat(0), content)
-	flip(t, p.dat(1), content[:1000])
+	flip(t, p.dat(1), content)
 	var before [2][]byte
 	for i := range before {
 		before[i], _ = os.ReadFile(p.dat(i))

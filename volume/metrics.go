@@ -43,6 +43,8 @@ var (
 		"Size of the file system of a directory.", []string{"dir"}, nil)
 	diskFreeDesc = prometheus.NewDesc("weed_volume_disk_free_bytes",
 		"Free space on the file system of a directory.", []string{"dir"}, nil)
+	badSectorsDesc = prometheus.NewDesc("weed_volume_disk_bad_sectors_total",
+		"Sectors of volumes and shards that a disk has failed to read, also before the last start.", []string{"dir"}, nil)
 	indexBytesDesc = prometheus.NewDesc("weed_volume_index_bytes",
 		"Memory that the indexes use.", nil, nil)
 )
@@ -57,7 +59,7 @@ func newMetrics(s *Server) *metrics {
 func (m *metrics) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		requestsDesc, putBytesDesc, volumesDesc, needlesDesc, logBytesDesc, deletedBytesDesc, indexBytesDesc,
-		collectionBytesDesc, collectionNeedlesDesc, spareBytesDesc, diskStateDesc, diskSizeDesc, diskFreeDesc,
+		collectionBytesDesc, collectionNeedlesDesc, spareBytesDesc, diskStateDesc, diskSizeDesc, diskFreeDesc, badSectorsDesc,
 	} {
 		ch <- d
 	}
@@ -125,6 +127,7 @@ func collectDisks(ch chan<- prometheus.Metric, disks []wire.Disk) {
 			}
 			ch <- prometheus.MustNewConstMetric(diskStateDesc, prometheus.GaugeValue, is, dir, string(state))
 		}
+		ch <- prometheus.MustNewConstMetric(badSectorsDesc, prometheus.CounterValue, float64(d.BadSectors), dir)
 		if d.TotalBytes > 0 {
 			ch <- prometheus.MustNewConstMetric(diskSizeDesc, prometheus.GaugeValue, float64(d.TotalBytes), dir)
 			ch <- prometheus.MustNewConstMetric(diskFreeDesc, prometheus.GaugeValue, float64(d.FreeBytes), dir)

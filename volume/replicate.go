@@ -17,6 +17,7 @@ import (
 	"weed/storage"
 	"weed/volume/configure"
 	"weed/volume/internal/core"
+	"weed/volume/internal/scrub"
 )
 
 // receiveBytes is more than two volumes ship before an acknowledgement. A gateway streams to two volumes of its server, and leases must
@@ -26,9 +27,9 @@ const receiveBytes = 12 << 20
 // serveVolumes creates the set that gives volumes their writers, and their part in their groups.
 func (s *Server) serveVolumes(store *storage.Store) {
 	self := replication.Server(s.node.Self.Name)
-	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
+	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node, s.scrub}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
 		ReceiveBytes: receiveBytes})
-	s.catchUp = &catchUp{Links: s.node.Links, copies: logSource{s.node}}
+	s.catchUp = &catchUp{Links: s.node.Links, copies: logSource{s.node, s.scrub}}
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.catchUp, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Former: replication.Server(s.node.Self.Former), Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
@@ -49,7 +50,10 @@ func (s *Server) dial(ctx context.Context, server string) (net.Conn, error) {
 }
 
 // logSource reads the bytes that are shipped.
-type logSource struct{ node *core.Node }
+type logSource struct {
+	node  *core.Node
+	scrub *scrub.Scrubber
+}
 
 var _ link.Lender = logSource{}
 
@@ -62,25 +66,30 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 		return v.ReadLogOf(offset, p, of)
 	}
 	// A copy that catches up needs the disk. The link also carries the leases and all other volumes, so it must not hang with that disk.
-	type read struct {
-		n   int
-		err error
-	}
-	own, done := make([]byte, len(p)), make(chan read, 1)
-	go func() {
-		n, err := v.ReadLogOf(offset, own, of)
-		done <- read{n, err}
-	}()
+	own, done := make([]byte, len(p)), make(chan error, 1)
+	go func() { done <- l.readOld(v, offset, own, of) }()
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	for v.ReadOnly()&storage.CauseDisk == 0 {
 		select {
-		case r := <-done:
-			return copy(p, own[:r.n]), r.err
+		case err := <-done:
+			if err != nil {
+				return 0, err
+			}
+			return copy(p, own), nil
 		case <-look.C:
 		}
 	}
 	return 0, v.Unwritable()
+}
+
+// readOld reads bytes that have been on the disk for a while, and so may be damaged. The protocol repeats a read that fails.
+func (l logSource) readOld(v *replica.Volume, offset int64, p []byte, of *replication.Origin) error {
+	marked, err := v.SalvageLogOf(offset, p, of)
+	if !l.scrub.MayMark(v, marked) {
+		return storage.ErrWait
+	}
+	return err
 }
 
 func (l logSource) LendLog(id blob.VolumeID, offset, size int64, dst [][]byte) (pieces [][]byte, giveBack func()) {

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/client"
+	"weed/internal/blob"
 	"weed/internal/disk/iosched"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
@@ -90,7 +92,8 @@ func New(cfg Config) (*Server, error) {
 // assemble creates the parts of the server, from the bottom up.
 func (s *Server) assemble() {
 	cfg := s.cfg
-	healer, scrubber := heal.New(s.node, scrub.Config{BytesPerSecond: cfg.ScrubBytesPerSecond, Every: cfg.ScrubEvery, Deadline: cfg.ScrubDeadline})
+	healer, scrubber := heal.New(s.node, scrub.Config{BytesPerSecond: cfg.ScrubBytesPerSecond, Every: cfg.ScrubEvery, Deadline: cfg.ScrubDeadline,
+		TendEvery: cfg.Pulse})
 	s.scrub = scrubber
 	s.beat = heartbeat.New(heartbeat.Config{
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
@@ -98,6 +101,7 @@ func (s *Server) assemble() {
 	}, s.node, s.reporting, s.scrub.Describe)
 	s.node.Changed, s.node.Cluster = s.beat.Kick, s.beat.Cluster
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
+	s.node.OldLogs = func(id blob.VolumeID) []vfs.File { return s.disks.Load().OldLogs(id) }
 	s.node.AnyDiskOut = func() bool { return s.disks.Load().AnyOut() }
 	s.node.Turn = func(ctx context.Context, dir string, class iosched.Class, bytes int) error {
 		return s.disks.Load().Turn(ctx, dir, class, bytes)
@@ -108,6 +112,7 @@ func (s *Server) assemble() {
 	s.network = shards.NewNetwork(s.node)
 	s.shards = shards.NewWorker(s.node, s.network, limit, len(cfg.Dirs))
 	s.shards.Damaged, s.scrub.Shards = s.scrub.Order, s.shards.Scrub
+	s.shards.IsLost, s.scrub.Changed = healer.IsLost, s.beat.Kick
 	s.blobs = blobapi.New(blobapi.Config{
 		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, FixOrientation: cfg.FixOrientation,
 		Budget: s.budget, Deflating: s.deflating, Images: s.images,
@@ -116,7 +121,8 @@ func (s *Server) assemble() {
 	s.pages = adminapi.Pages(adminapi.Config{
 		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,
 		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Preparations: s.preparations, Shards: s.shards,
-		CommandDisk: func(c wire.DiskCommand) (wire.DiskAnswer, error) { return s.disks.Load().Command(c) },
+		RepairFromOrphan: healer.RepairFromOrphan,
+		CommandDisk:      func(c wire.DiskCommand) (wire.DiskAnswer, error) { return s.disks.Load().Command(c) },
 	})
 }
 

@@ -97,6 +97,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} {{ $labels.disk }} has damaged blobs that no other copy has repaired. volume.fsck lists them."
+      - alert: WeedDiskHasBadSectors
+        expr: weed_volume_disk_bad_sectors_total >= 10
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.dir }} on {{ $labels.instance }} has had {{ $value }} bad sectors. Drain it, and replace it."
       - alert: WeedScrubIsLate
         expr: weed_volume_scrub_late > 0
         for: 6h

@@ -48,6 +48,8 @@ const (
 	// StepGiveUp has the primary delete every blob for which too few shards can be read. Only an operator sends it. Bytes counts
 	// the progress, and GivenUp the blobs.
 	StepGiveUp ErasureStep = "giveup"
+	// StepGiveUpDamaged is StepGiveUp for the blobs that are damaged on every member, also in a volume without shards.
+	StepGiveUpDamaged ErasureStep = "giveup-damaged"
 )
 
 // ErasureOrder asks for a step. Servers are given by their names.
@@ -63,6 +65,8 @@ type ErasureOrder struct {
 	Epoch    uint64 `json:"epoch,omitempty"` // the primary's, for StepSeed
 	// Reserve lets StepBuild use the space that a disk keeps for vacuums. Releases up to 0.4.0 ignore it.
 	Reserve bool `json:"reserve,omitempty"`
+	// Partial lets StepBuild leave out a few blocks that no shards can give. The shard is then listed as damaged. Releases up to 0.5.0 ignore it.
+	Partial bool `json:"partial,omitempty"`
 	// Class is the iosched.Class of the step, "" for the lowest. Releases up to 0.4.0 ignore it.
 	Class string `json:"class,omitempty"`
 

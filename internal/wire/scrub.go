@@ -6,6 +6,7 @@ const (
 	// them. Offsets are those in files of a generation: 409 if the log is of another one. 400 for more than MaxLogBytes,
 	// 416 if they are not all committed here, 503 while the copy can't be sure that it has what the others have.
 	// With &keep=true, the log stays readable after a compaction while such requests follow each other.
+	// With &salvage=true, records that no member has intact come marked as lost. Releases up to 0.5.0 ignore that.
 	PathVolumeLog = "/internal/volume/log"
 	// PathVolumeChecksum sums up committed bytes of a copy's log: GET ?volumeId=&offset=&length=&crc= -> LogChecksum.
 	// crc is that of the bytes before, 0 for none. The disk is read at a bounded rate, so the answer may be about

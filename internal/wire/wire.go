@@ -249,8 +249,12 @@ type Disk struct {
 	Punches bool `json:"punches,omitempty"`
 	// SpareBytes is what blobs may take.
 	SpareBytes uint64 `json:"spareBytes"`
-	// Damaged counts the volumes there with damage that is known and not mended.
+	// Damaged counts the volumes there with damage that is known and not mended. Damage in deleted blobs does not count.
 	Damaged int `json:"damaged,omitempty"`
+	// NeedsVacuum is a volume there whose deleted blobs have damage that no copy can repair.
+	NeedsVacuum uint32 `json:"needsVacuum,omitempty"`
+	// BadSectors counts the pages of volumes and shards that the disk has failed to read, in all its life.
+	BadSectors uint64 `json:"badSectors,omitempty"`
 
 	// Releases up to 0.3.0 send none of the following fields.
 

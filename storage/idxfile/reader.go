@@ -2,7 +2,9 @@ package idxfile
 
 import (
 	"encoding/binary"
+	"fmt"
 	"os"
+	"syscall"
 
 	"weed/internal/disk/vfs"
 	"weed/storage/record"
@@ -33,7 +35,7 @@ func (f *File) readChecksums(name string, b []byte, at int64) {
 	}
 	if file, err := f.FS.OpenFile(name, os.O_RDONLY, 0); err == nil {
 		defer file.Close()
-		_, _ = file.ReadAt(b, at)
+		_, _, _ = vfs.ReadAround(file, b, at)
 	}
 }
 
@@ -55,9 +57,10 @@ type State uint8
 
 // Each state lacks more than the one before.
 const (
-	Sealed   State = iota // nothing
-	Unsealed              // `.crc` has something else
-	Mended                // `.idx` has, too
+	Sealed     State = iota // nothing
+	Unsealed                // `.crc` has something else
+	Mended                  // `.idx` has, too
+	Unreadable              // `.idx` has a bad sector there
 )
 
 // maxStale is how often the log is asked in vain before the checksums are taken for those of another log.
@@ -69,12 +72,13 @@ type Reader struct {
 	Row Row // that Next has read
 	Err error
 
-	next             int64  // number of the next row
-	logEnd           int64  // where its record begins, if the entries form a chain
-	mended           uint64 // a bit for each row of this run that mendRun has changed
-	stale, staleRuns int    // see maxStale
-	buf              []byte // of both that follow
-	entries, seals   []byte // read, and not handed out yet
+	next             int64   // number of the next row
+	logEnd           int64   // where its record begins, if the entries form a chain
+	mended           uint64  // a bit for each row of this run that mendRun has changed
+	stale, staleRuns int     // see maxStale
+	buf              []byte  // of both that follow
+	entries, seals   []byte  // read, and not handed out yet
+	bad              []int64 // the pages of `.idx` among them that could not be read
 }
 
 // Read returns a Reader that begins with the row of a number.
@@ -101,6 +105,13 @@ func (r *Reader) Next() bool {
 	if r.mended>>(r.next%RunRecords)&1 != 0 {
 		state = Mended
 	}
+	if r.isInBadPage() {
+		if state != Mended {
+			r.Err = fmt.Errorf("read entry %d of %s: %w", r.next, r.Idx.Name(), syscall.EIO)
+			return false
+		}
+		state = Unreadable
+	}
 	r.Row = Row{Entry: Parse(entry), Number: r.next, State: state}
 	r.Row.Sum = sum
 	r.entries, r.seals = r.entries[EntrySize:], r.seals[sealedSize:]
@@ -114,7 +125,10 @@ func (r *Reader) fill() bool {
 		return false
 	}
 	r.buf = append(r.buf[:0], make([]byte, n*(EntrySize+sealedSize))...)
-	if r.Err = record.ReadFull(r.Idx, r.buf[:n*EntrySize], r.next*EntrySize); r.Err != nil {
+	if r.bad, r.Err = nil, record.ReadFull(r.Idx, r.buf[:n*EntrySize], r.next*EntrySize); vfs.IsUnreadable(r.Err) {
+		_, r.bad, r.Err = vfs.ReadAround(r.Idx, r.buf[:n*EntrySize], r.next*EntrySize)
+	}
+	if r.Err != nil {
 		return false
 	}
 	r.entries, r.seals = r.buf[:n*EntrySize], r.buf[n*EntrySize:]

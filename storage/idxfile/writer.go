@@ -65,9 +65,12 @@ func (w *Writer) Rewrite(row Row) {
 		return
 	}
 	entry := row.AppendTo(make([]byte, 0, EntrySize))
-	if row.State == Mended {
+	switch {
+	case row.State == Mended:
 		_, w.Err = w.Idx.WriteAt(entry, row.Number*EntrySize)
 		w.Dirty = true
+	case row.State == Unreadable && row.Number%entriesPerPage == 0:
+		_ = w.restorePage(row.Number) // readers go on rebuilding these rows, and a scrub reports the page
 	}
 	w.addSeal(row.Number, w.seal(entry, row.Sum))
 }
@@ -92,7 +95,7 @@ func (w *Writer) flushSeals() {
 		return
 	}
 	defer f.Close()
-	if _, err := f.WriteAt(w.seals, w.firstSeal*sealedSize); err == nil {
+	if writeSeals(f, w.seals, w.firstSeal*sealedSize) == nil {
 		w.firstSeal, w.seals = w.firstSeal+int64(len(w.seals)/sealedSize), w.seals[:0]
 	}
 }
@@ -106,7 +109,13 @@ func (w *Writer) Flush(all bool) error {
 		return w.Err
 	}
 	w.Dirty = true
-	if _, err := w.Idx.WriteAt(w.entries, w.Length); err != nil {
+	_, err := w.Idx.WriteAt(w.entries, w.Length)
+	if vfs.IsUnreadable(err) && vfs.IsBadPage(w.Idx, w.Length) {
+		if w.flushSeals(); w.restorePage(w.Length/EntrySize) == nil {
+			_, err = w.Idx.WriteAt(w.entries, w.Length)
+		}
+	}
+	if err != nil {
 		err = fmt.Errorf("append to %s: %w", w.Idx.Name(), record.DiskError(err))
 		if !errors.Is(err, record.ErrNoSpace) || len(w.entries) >= maxWaiting {
 			w.Err, w.entries = err, nil

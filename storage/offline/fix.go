@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/storage"
 	"weed/storage/idxfile"
@@ -123,6 +124,9 @@ func (o *Volume) readOldIdx(version record.Version, logBytes int64) (map[idxfile
 	}
 	// Only recovery tells a lost end from an index file that is damaged, and finds empty blobs without one.
 	maker, err := o.files.Maker()
+	if vfs.IsUnreadable(rows.Err) && maker != storage.MadeByOthers {
+		rows.Err = nil // the new file replaces the bad sector
+	}
 	recoveryKnows := rows.Row.End(version) > logBytes || length == 0 && maker == storage.MadeByOthers
 	if err = errors.Join(sizeErr, rows.Err, err); err != nil || !recoveryKnows {
 		return empty, err

@@ -84,6 +84,9 @@ func SplitBody(b []byte, size int64) (dataSize int64, err error) {
 		return 0, errBody
 	}
 	dataSize = int64(binary.BigEndian.Uint32(b))
+	if dataSize == lostMagic {
+		return 0, ErrMarked
+	}
 	if dataSize > size-5 {
 		return 0, errBody
 	}

@@ -32,6 +32,7 @@ type Record struct {
 	Offset     int64
 	Length     int64 // with padding
 	AppendAtNs uint64
+	Marked     bool // as lost; it has no time then
 }
 
 // verdict is what a scan thinks of the bytes at an offset.
@@ -41,6 +42,7 @@ const (
 	Good       verdict = iota
 	Incomplete         // it would end behind the end of the file
 	Bad                // it is all there, but its checksum or its fields are wrong
+	Marked             // it stands for a lost record: see AppendMark
 )
 
 // Scanner reads records from a log in order, through one window of memory.
@@ -123,7 +125,13 @@ func (s *Scanner) Check(at int64) (Record, verdict, error) {
 	if r.Size > math.MaxInt32 {
 		return r, Bad, nil
 	}
-	if ok, err := s.decode(r); !ok || err != nil {
+	if ok, err := s.decode(r); err != nil || s.isUnreadable(at, at+r.Length) {
+		return r, Bad, err
+	} else if !ok {
+		if head, err = s.Bytes(at, MarkSize); IsMarked(s.Version, head) {
+			r.Marked = true
+			return r, Marked, nil
+		}
 		return r, Bad, err
 	}
 	r.AppendAtNs = s.Needle.AppendAtNs
@@ -190,6 +198,9 @@ func (s *Scanner) decodeLarge(r Record) (ok bool, err error) {
 		crc, err = ChecksumRange(s.File, layout.DataOffset, layout.DataLength, s.Window)
 		s.Valid = 0 // the window was used as scratch
 	}
+	if err == nil && (r.Offset+r.Length)%vfs.PageBytes == Alignment { // the padding may be alone in its page
+		err = ReadFull(s.File, make([]byte, 1), r.Offset+r.Length-1)
+	}
 	s.Needle, s.DataSize = layout.Needle, layout.DataLength
 	if ok = err == nil && ChecksumMatches(layout.Checksum, crc); !ok {
 		s.Work += layout.DataLength
@@ -206,8 +217,8 @@ func (s *Scanner) resume(r Record, lengthKnown bool) (Record, bool, error) {
 	}
 	at := r.Offset + r.Length
 	next, v, err := s.Check(at)
-	if err != nil || v == Good {
-		return next, v == Good, err
+	if err != nil || v == Good || v == Marked {
+		return next, err == nil, err
 	}
 	return s.resync(at)
 }
@@ -215,7 +226,7 @@ func (s *Scanner) resume(r Record, lengthKnown bool) (Record, bool, error) {
 // LengthKnown tells whether the length of a record that is bad, or cut short by the end of the file, is
 // beyond doubt: in versions 2 and 3 the body's size, the data's size and the attributes must agree.
 func (s *Scanner) LengthKnown(r Record) (bool, error) {
-	if s.Version == Version1 || r.Size == 0 || r.Size > math.MaxInt32 {
+	if s.Version == Version1 || r.Size == 0 || r.Size > math.MaxInt32 || s.isUnreadable(r.Offset, r.Offset+HeaderSize+4) {
 		return false, nil
 	}
 	b, err := s.Bytes(r.Offset+HeaderSize, 4)
@@ -233,6 +244,9 @@ func (s *Scanner) LengthKnown(r Record) (bool, error) {
 	}
 	if b, err = s.Bytes(at, int(attributes)); err != nil {
 		return false, err
+	}
+	if s.isUnreadable(at, at+attributes) {
+		return true, nil // the two sizes agree, and nothing speaks against them
 	}
 	length, whole := AttributesLength(b)
 	return length == attributes && whole || length <= attributes && !whole && int64(len(b)) < attributes, nil

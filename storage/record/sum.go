@@ -1,6 +1,11 @@
 package record
 
-import "weed/internal/disk/vfs"
+import (
+	"encoding/binary"
+
+	"weed/internal/blob"
+	"weed/internal/disk/vfs"
+)
 
 // Sum is the checksum of all of a record but its data, which has its own: header, attributes, the data's checksum, time and
 // padding. It is a CRC32-C of 31 bits that is never 0. The zero Sum is not known.
@@ -32,8 +37,11 @@ func dataRange(version Version, b []byte) (from, to int64, err error) {
 	return HeaderSize + 4, HeaderSize + 4 + dataSize, err
 }
 
-// Sum returns that of the record that Check has just found Good.
+// Sum returns that of the record that Check has just found Good, or Marked.
 func (s *Scanner) Sum(r Record) Sum {
+	if r.Marked {
+		return s.markedSum(r)
+	}
 	if r.Length > int64(len(s.Window)) {
 		_, sum := ReadSum(s.File, s.Version, r.Offset)
 		return sum
@@ -45,8 +53,20 @@ func (s *Scanner) Sum(r Record) Sum {
 
 // ReadSum computes the Sum of the record at an offset without reading its data. It is 0 if that is not possible.
 func ReadSum(f vfs.File, version Version, at int64) (Header, Sum) {
+	return readSum(f, version, at, nil)
+}
+
+// SumWithCookie returns the Sum that the record at an offset would have with another cookie.
+func SumWithCookie(f vfs.File, version Version, at int64, cookie blob.Cookie) Sum {
+	_, sum := readSum(f, version, at, binary.BigEndian.AppendUint32(nil, uint32(cookie)))
+	return sum
+}
+
+// readSum takes first for the first bytes of the record.
+func readSum(f vfs.File, version Version, at int64, first []byte) (Header, Sum) {
 	var head [HeaderSize + 4]byte
 	readErr := ReadFull(f, head[:], at)
+	copy(head[:], first)
 	h := ParseHeader(head[:])
 	from, to, err := dataRange(version, head[:])
 	if readErr != nil || err != nil {

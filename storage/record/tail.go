@@ -1,6 +1,9 @@
 package record
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+)
 
 // Tail is what recovery found behind the last indexed needle.
 type Tail struct {
@@ -25,19 +28,22 @@ type Tail struct {
 // it lacks as fast as it comes. There any stretch that was never written is cut, with what is behind it, and if
 // nothing of the log was synced, any bad record: the other copies have it.
 //
+// A page that can't be read is never torn, because it may hold acknowledged records.
+//
 // Anything else, and anything below durable, the length that a clean shutdown vouches for, is damage. It
 // is reported, the good records behind it are still found, and nothing is cut, there or further on.
 func (s *Scanner) ScanTail(from, durable int64, apply func(r Record, good bool)) (Tail, error) {
 	t := Tail{End: s.End}
 	s.batchedFrom = durable
+	defer s.passBadPages()()
 	for at := from; at < s.End; {
 		r, v, err := s.Check(at)
 		if err != nil {
 			return t, err
 		}
-		if v == Good {
+		if v == Good || v == Marked {
 			apply(r, true)
-			at, t.LastNs = at+r.Length, r.AppendAtNs
+			at, t.LastNs = at+r.Length, cmp.Or(r.AppendAtNs, t.LastNs)
 			continue
 		}
 		r.Offset = at
@@ -51,7 +57,7 @@ func (s *Scanner) ScanTail(from, durable int64, apply func(r Record, good bool))
 			if !torn {
 				torn, err = s.torn(r, v, next, found)
 			}
-			if torn && err == nil {
+			if torn && err == nil && !s.isUnreadable(at, s.End) {
 				t.End, t.Cut = at, s.End-at
 				return t, nil
 			}

@@ -33,6 +33,7 @@ const walkStep = 4 << 20
 // Walk goes from an offset to the end. Behind what is damaged it goes on at the next record that is certainly one.
 func (w *Walker) Walk(from int64) error {
 	s, told := w.Scanner, from
+	defer s.passBadPages()()
 	for at := from; at < s.End; {
 		if at-told >= walkStep {
 			told = at
@@ -44,7 +45,12 @@ func (w *Walker) Walk(from int64) error {
 		if err != nil {
 			return err
 		}
-		if v == Good {
+		if v == Marked {
+			if err := w.Lost(Damage{Offset: at, Length: r.Length, Reason: ErrMarked.Error()}); err != nil {
+				return err
+			}
+		}
+		if v == Good || v == Marked {
 			if err := w.Each(r, true); err != nil {
 				return err
 			}

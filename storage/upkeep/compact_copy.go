@@ -2,6 +2,7 @@ package upkeep
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
@@ -94,6 +95,9 @@ func (x *compaction) copyUpTo(now *storage.Snapshot) error {
 
 // damaged returns the error for a record that can't be copied: the disk's, if there is one.
 func (x *compaction) damaged(at int64, err error) error {
+	if vfs.IsUnreadable(err) {
+		return errors.Join(&storage.CorruptError{Path: x.from.Dat.Name(), Offset: at, Reason: "a sector can't be read"}, err)
+	}
 	return cmp.Or[error](err, &storage.CorruptError{Path: x.from.Dat.Name(), Offset: at, Reason: "the needle is not what the index says"})
 }
 

@@ -5,8 +5,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
+	"weed/internal/disk/vfs"
 	"weed/storage"
+	"weed/storage/idxfile"
 	"weed/storage/record"
 )
 
@@ -22,24 +25,24 @@ type Mended struct {
 	Changed        int64 // bytes that were written
 }
 
-const (
-	// patchBlock is the unit in which is written what differs: a whole page, which the system need not read first.
-	patchBlock = 4096
-	// pieceSize is how much of a record is fetched at once.
-	pieceSize = 1 << 20
-)
+// pieceSize is how much of a record is fetched at once.
+const pieceSize = 1 << 20
+
+// ErrNotKept says that a record is still bad after it was written. Only new files help then.
+var ErrNotKept = errors.New("the disk does not keep what is written")
 
 // Mend replaces the record where a damage begins by that of another copy, durably; all below end is committed. What the other
 // copy has is believed if its checksum is right, it fits the rest of the log, and it has the damage's Sum or, without one, fits the
 // index. A crash meanwhile leaves blocks of the old bytes and of the new ones, which the checksums show again. Two calls at once for
 // one record do the same.
 //
-// Errors: ErrUnfit, those of from, ErrClosed, ErrCompacted when the log is replaced or cut meanwhile, ErrCorrupt when the
-// disk does not keep what was written, or the disk's.
+// A record that is damaged in both copies is put together from their intact parts, if its checksums confirm the result.
+//
+// Errors: ErrUnfit, those of from, ErrClosed, ErrCompacted when the log is replaced or cut meanwhile, ErrNotKept, or the disk's.
 func (k *Keeper) Mend(d storage.Damage, end int64, from Source) (_ Mended, err error) {
-	m := mending{Keeper: k, offset: d.Offset, end: end}
+	m := mending{Keeper: k, offset: d.Offset, end: end, from: from}
 	if m.log, err = k.Snapshot(); err == nil {
-		err = m.verify(d.Sum, from)
+		err = m.choose(d.Sum)
 	}
 	if err == nil {
 		err = m.replace()
@@ -55,6 +58,30 @@ type mending struct {
 	length      int64
 	other       *pieces
 	changed     int64
+	from        Source
+	row         idxfile.Row // of the record; zero if the index file does not know it
+}
+
+// choose finds the right bytes of the record.
+func (m *mending) choose(want record.Sum) error {
+	row, known := m.v.RowAt(m.offset)
+	if known {
+		m.row = row
+	}
+	sum := cmp.Or(want, m.row.Sum.CRC())
+	if m.row.Size < 0 && rank(m.row.Sum) == firsthand {
+		want = sum // a tombstone has no other checksum, and the other copy may have built it again
+	}
+	err := m.verify(want, m.from)
+	switch {
+	case !errors.Is(err, ErrUnfit) && !isDamage(err):
+		return err
+	case known && sum != 0 && row.End(m.log.Super.Version) <= m.end:
+		return m.verifyBlend(sum, m.from)
+	case isDamage(err):
+		return fmt.Errorf("%w: %w", ErrUnfit, err)
+	}
+	return err
 }
 
 // verify finds out whether the other copy's record is to be believed.
@@ -76,6 +103,9 @@ func (m *mending) verify(want record.Sum, from Source) error {
 	r, verdict, err := scanner.Check(m.offset)
 	if verdict != record.Good || r.Header != h || want != 0 && scanner.Sum(r) != want || want == 0 && !m.fitsIndex(h) {
 		return cmp.Or(err, ErrUnfit)
+	}
+	if m.row.Offset != 0 && m.row.Matches(h) {
+		return nil // the next record may be damaged in both copies
 	}
 	return m.fitsNext(from)
 }
@@ -136,15 +166,18 @@ func (m *mending) replace() error {
 		}
 		at := m.offset + int64(i)*pieceSize
 		b := here[:len(there)]
-		known := record.ReadFull(m.log.Dat, b, at) == nil
-		for from := 0; from < len(there); {
-			to := min(from+patchBlock-int((at+int64(from))%patchBlock), len(there))
-			if !known || !bytes.Equal(b[from:to], there[from:to]) {
-				if err := m.write(there[from:to], at+int64(from)); err != nil {
-					return err
-				}
+		_, bad, err := vfs.ReadAround(m.log.Dat, b, at)
+		for err == nil && len(there) > 0 {
+			n := min(int(vfs.PageBytes-at%vfs.PageBytes), len(there))
+			if slices.Contains(bad, vfs.PageOf(at)) {
+				err = m.writePage(there[:n], at)
+			} else if !bytes.Equal(b[:n], there[:n]) {
+				err = m.write(there[:n], at)
 			}
-			from = to
+			at, b, there = at+int64(n), b[n:], there[n:]
+		}
+		if err != nil {
+			return err
 		}
 	}
 	if m.changed == 0 {
@@ -153,13 +186,33 @@ func (m *mending) replace() error {
 	if err := m.v.Sync(); err != nil {
 		return err
 	}
-	scanner := record.NewScanner(m.log.Dat, m.log.Super.Version, m.offset+m.length)
-	if _, verdict, err := scanner.Check(m.offset); err != nil {
-		return err
-	} else if verdict != record.Good {
-		return &storage.CorruptError{Path: m.log.Dat.Name(), Offset: m.offset, Reason: "the disk does not keep what is written"}
+	vfs.Uncache(m.log.Dat, vfs.PageOf(m.offset), m.length+2*vfs.PageBytes)
+	_, verdict, err := record.NewScanner(m.log.Dat, m.log.Super.Version, m.offset+m.length).Check(m.offset)
+	if verdict != record.Good && (err == nil || isDamage(err)) {
+		return errors.Join(ErrNotKept, &storage.CorruptError{Path: m.log.Dat.Name(), Offset: m.offset, Reason: "the record is still bad"})
 	}
-	return nil
+	return err
+}
+
+// writePage writes a part of the record into a page that can't be read. The system takes only the whole page then. The rest of the page
+// comes from the other copy, too. It belongs to other records, which have their own checksums.
+func (m *mending) writePage(part []byte, at int64) error {
+	first := vfs.PageOf(at)
+	if coding, coded := m.v.Coding(); coded && first < coding.Code().End() {
+		return ErrNotKept // the page begins in the head
+	}
+	page := make([]byte, min(vfs.PageBytes, m.log.End-first))
+	if len(part) < len(page) {
+		if err := m.from(page, first); err != nil {
+			return err
+		}
+	}
+	if copy(page[at-first:], part); first == 0 { // the other copy may have another replication
+		if _, err := m.v.SalvageFile(0, page[:storage.SuperblockSize]); err != nil {
+			return err
+		}
+	}
+	return m.write(page, first)
 }
 
 // write changes bytes of the log that the offset is meant for, not of one that was replaced or cut meanwhile.

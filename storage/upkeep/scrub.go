@@ -3,11 +3,13 @@ package upkeep
 import (
 	"cmp"
 	"errors"
-	"io/fs"
+	"io"
 	"iter"
+	"syscall"
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/index"
 	"weed/storage/record"
@@ -71,6 +73,7 @@ func (s *scrub) run() error {
 		at, first = coding.Code().End(), coding.Code().Records
 	}
 	s.scanner, s.rows = record.NewScanner(s.file, s.from.Super.Version, s.End), s.from.Read(first)
+	vfs.Uncache(s.from.Idx, 0, 0)
 	s.pull(at)
 	whole := true
 	for ; at < s.End; s.Reached(at) {
@@ -90,11 +93,26 @@ func (s *scrub) run() error {
 		at, whole = next, whole && damage == nil
 	}
 	s.from.CountExpired(s.expired)
-	err := cmp.Or(s.exclusive(s.rewrite), s.rows.Err)
+	err := cmp.Or(s.exclusive(s.rewrite), s.checkFrame())
+	if err == nil && whole && s.v.HasMarks() {
+		err = s.exclusive(func(l *storage.Log) error { return l.ForgetMarks(s.from, s.End) })
+	}
 	if err == nil && whole && s.rows.SumName != "" {
 		_ = s.from.FS.Remove(s.rows.SumName) // each record has a sum of its own now
 	}
 	return err
+}
+
+// checkFrame reports damage outside of the records. It comes last, because the pass has repaired most of it.
+func (s *scrub) checkFrame() error {
+	err := s.from.CheckFrame(s.Pace)
+	if !errors.Is(err, storage.ErrCorrupt) {
+		return cmp.Or(err, s.rows.Err)
+	}
+	if s.from.Stale() == nil {
+		s.Found(storage.Damage{Offset: storage.WholeCopy, Reason: err.Error()})
+	}
+	return s.rows.Err
 }
 
 // pull begins to pass over the needles that are live from an offset on.
@@ -120,10 +138,12 @@ func (s *scrub) look(at int64) (next int64, damage *storage.Damage, err error) {
 	r, verdict, err := s.scanner.Check(at)
 	r.Offset = at
 	switch {
-	case errors.Is(err, fs.ErrClosed):
-		return at, nil, err
+	case err != nil && !isDamage(err) && !errors.Is(err, io.ErrUnexpectedEOF) && !errors.As(err, new(syscall.Errno)):
+		return at, nil, cmp.Or(s.file.Stopped, err) // the read was not tried, as on a disk that hangs
 	case err != nil:
 		damage, err = s.untilLive(at, err.Error()), nil
+	case verdict == record.Marked:
+		damage = &storage.Damage{Offset: at, Length: r.Length, Reason: record.ErrMarked.Error()}
 	case verdict == record.Incomplete:
 		damage = s.untilLive(at, record.ErrShortRecord.Error())
 	case verdict == record.Bad:

@@ -131,7 +131,7 @@ func (s *scrub) mended(d *storage.Damage) {
 
 // keep has the files brought up to a row, together with others.
 func (s *scrub) keep(row *idxfile.Row) error {
-	if row.State == idxfile.Mended {
+	if row.State >= idxfile.Mended {
 		s.entries++
 	}
 	if row.State != idxfile.Sealed {

@@ -103,7 +103,7 @@ func TestStaleChecksumsHideNoOldOnes(t *testing.T) {
 func TestOldSumsStayUntilTheyWereChecked(t *testing.T) {
 	c := firstRelease(t).restarted(flip(".dat", record.SuperblockSize, 1))
 	c.disk.SetFault(func(op vfs.Op) error {
-		if op.Is("7.idx", vfs.OpRead) {
+		if op.Is("7.idx", vfs.OpRead) || op.Is("7.crc", vfs.OpRead) { // the seals would rebuild the entries
 			return syscall.EIO
 		}
 		return nil

@@ -122,6 +122,7 @@ func (c *volumeCopy) try(ctx context.Context) (err error) {
 	case !c.log.IsCurrent():
 		return sourceError{errors.New("its primary does not respond")}
 	}
+	c.log.Salvage = true
 	if err := c.align(ctx); err != nil || c.end == c.log.Length {
 		return err
 	}

@@ -28,6 +28,9 @@ func (m meter) startScrubbed() (v *Server, neglect func(age time.Duration)) {
 		if err := os.WriteFile(filepath.Join(v.Dir, ".weed.scrub"), endian.BigEndian.AppendUint32(file, crc32.ChecksumIEEE(file)), 0o600); err != nil {
 			m.Fatal(err)
 		}
+		if err := os.WriteFile(filepath.Join(v.Dir, ".weed.sectors"), []byte("12\n"), 0o600); err != nil {
+			m.Fatal(err)
+		}
 		v.Restart()
 	}
 }
@@ -35,7 +38,8 @@ func (m meter) startScrubbed() (v *Server, neglect func(age time.Duration)) {
 func (m meter) scrubs() {
 	const age = 40 * 24 * time.Hour
 	v, neglect := m.startScrubbed()
-	m.shows(v, figures{"volume_scrub_late": exactly(0)})
+	m.shows(v, figures{"volume_scrub_late": exactly(0), "volume_disk_bad_sectors_total": exactly(0)})
 	neglect(age)
+	m.shows(v, figures{"volume_disk_bad_sectors_total": exactly(12)})
 	m.shows(v, figures{"volume_scrub_late": exactly(1), "volume_unverified_seconds": {age.Seconds(), (age + time.Hour).Seconds()}})
 }

@@ -61,7 +61,7 @@ func startPrometheus(t *testing.T, binary, rules string, servers, group []*Serve
 		os.WriteFile(filepath.Join(dir, "rules.yml"), []byte(regexp.MustCompile(`for: \w+`).ReplaceAllString(rules, "")), 0o600),
 		os.WriteFile(filepath.Join(dir, "config.yml"), []byte("global: {scrape_interval: 1s, evaluation_interval: 500ms}\nrule_files: [rules.yml]\n"+
 			"scrape_configs: [{job_name: weed, "+targets(servers)+"}, {job_name: group, "+targets(group)+
-			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded|master_orphans|volume_scrub_late).*, action: keep}]}, "+
+			", metric_relabel_configs: [{source_labels: [__name__], regex: weed_(metadata_|site_|s3_events_|s3_paused|master_exposed|master_missing_shards|master_unreadable_coded|master_orphans|volume_scrub_late|volume_disk_bad).*, action: keep}]}, "+
 			"{job_name: machine, metrics_path: "+wire.PathMachineMetrics+", "+targets([]*Server{machine})+", metric_relabel_configs: [{source_labels: [__name__], regex: weed_process_up, action: keep}]}]"), 0o600),
 		cmd.Start()); err != nil {
 		t.Fatal(err)
@@ -236,7 +236,7 @@ func TestMonitoring(t *testing.T) {
 	c.Masters[0].Kill()
 	c.Masters[1].Kill()
 	neglect(40 * 24 * time.Hour)
-	if fire("WeedMasterMissing", "WeedNoLeader", "WeedScrubIsLate"); len(untried) > 0 {
+	if fire("WeedMasterMissing", "WeedNoLeader", "WeedScrubIsLate", "WeedDiskHasBadSectors"); len(untried) > 0 {
 		t.Errorf("no fault for %v", untried)
 	}
 	c.Masters[2].Kill()

@@ -65,6 +65,9 @@ func (c *coded) count(kinds ...condition) (n int) {
 // readable reports whether there may be enough shards for a rebuild. A damaged shard still has intact blocks.
 func (c *coded) readable() bool { return c.count(intact, unlisted, damaged) >= c.code.Scheme.Data }
 
+// lacksBlocks reports whether a rebuild depends on damaged shards.
+func (c *coded) lacksBlocks() bool { return c.margin < 0 && c.readable() && c.plainSource() == nil }
+
 func (c *coded) uses(m *member) bool { return m.Code == c.code.ID }
 
 // plainSource returns a member with a plain copy of the code's generation, or nil.
@@ -140,7 +143,9 @@ func (c *coded) relocate() {
 		// A shard that breaks the rule for racks is better than none. But a shard that is only moved must keep that rule.
 		better := c.conditions[s.Number] == intact && c.leaves(s.Number) && !c.server(s.on).draining && c.noWorse(c.code, holders) &&
 			(c.server(c.code.Holders[s.Number]).draining || c.movedTo(c.code, s.Number) == c.server(s.on))
-		if !s.Damaged && (needed || better) {
+		// Where some blocks can't be computed, a shard without them still protects all other blobs.
+		partial := c.conditions[s.Number] == lost && c.lacksBlocks()
+		if !s.Damaged && (needed || better) || partial {
 			code := *c.code
 			code.Holders = holders
 			c.writeCode(code, fmt.Sprintf("recording shard %d on %s", s.Number, c.server(s.on).address))
@@ -207,7 +212,7 @@ func (c *coded) build(number int) {
 		return
 	}
 	order := c.order(wire.StepBuild, c.code)
-	order.Number = number
+	order.Number, order.Partial = number, c.conditions[number] == lost && c.lacksBlocks()
 	switch {
 	case moving:
 	case c.margin <= 0:

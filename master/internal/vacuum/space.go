@@ -58,6 +58,8 @@ func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 // urgent returns the volumes that must be vacuumed so that full disks take blobs again, however little garbage they have. For each disk,
 // these are the smallest copies that together free enough. A disk on which vacuums can't free enough is skipped. Otherwise every deleted
 // blob would cause a volume to be copied.
+//
+// A volume with damage in its deleted blobs is urgent, too. Its copies differ, and its backups fail, until it is compacted.
 func (vc *Controller) urgent(all []garbage) map[blob.VolumeID]bool {
 	urgent := map[blob.VolumeID]bool{}
 	held := map[string][]garbage{}
@@ -68,6 +70,9 @@ func (vc *Controller) urgent(all []garbage) map[blob.VolumeID]bool {
 	}
 	vc.term.Tree.WalkServers(func(s topology.ServerStatus) {
 		for i := range s.Disks {
+			if id := s.Disks[i].NeedsVacuum; id != 0 {
+				urgent[blob.VolumeID(id)] = true
+			}
 			if s.Disks[i].ShortBytes > 0 {
 				for _, at := range vc.wayOut(held[s.Name], s.Name, &s.Disks[i]) {
 					urgent[at.id] = true

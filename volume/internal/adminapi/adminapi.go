@@ -12,6 +12,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/replica"
+	"weed/replication"
 	"weed/volume/internal/core"
 	"weed/volume/internal/foreign"
 	"weed/volume/internal/heartbeat"
@@ -35,6 +36,8 @@ type Config struct {
 	Preparations *foreign.Preparations
 	Shards       *shards.Worker
 	CommandDisk  func(wire.DiskCommand) (wire.DiskAnswer, error)
+	// RepairFromOrphan reports whether a volume may still need the copy on a server afterwards.
+	RepairFromOrphan func(*replica.Volume, replication.Server) (needed bool)
 }
 
 // handler serves the fixed paths.

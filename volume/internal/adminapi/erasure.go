@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/iosched"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
@@ -95,7 +96,8 @@ func (s *handler) getHead(ctx *fasthttp.RequestCtx) {
 		if offset+int64(len(p)) > coding.Head().Size() {
 			return fmt.Errorf("%w length: the head is shorter", core.ErrParameter)
 		}
-		if n, err := coding.Head().ReadAt(p, offset); n < len(p) {
+		// The checksums of the head show a bad page to the new copy, which then fetches the whole log.
+		if n, _, err := vfs.ReadAround(coding.Head(), p, offset); n < len(p) {
 			return err
 		}
 		return nil

@@ -80,7 +80,7 @@ func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
 		if class, ok := iosched.ParseClass(string(args.Peek(wire.ClassParam))); ok {
 			_ = s.node.Turn(context.Background(), r.v.Directory(), class, int(r.length)) // it fails only when its context ends
 		}
-		b, err = s.readLog(r, wanted)
+		b, err = s.readLog(r, wanted, args.GetBool("salvage"))
 	}
 	if args.Has("keep") && err == nil {
 		s.kept.keep(r.v, logName{r.v.ID(), wanted}, r.end)
@@ -95,12 +95,16 @@ func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
 	ctx.Response.SetBodyRaw(b)
 }
 
-func (s *handler) readLog(r logRange, generation string) ([]byte, error) {
+func (s *handler) readLog(r logRange, generation string, salvage bool) (b []byte, err error) {
 	if err := s.cfg.Preparations.ReadyForBackup(r.v); err != nil {
 		return nil, err
 	}
-	b := make([]byte, r.length)
-	_, err := r.v.ReadFile(r.offset, b)
+	var marked []storage.Damage
+	if b = make([]byte, r.length); !salvage {
+		_, err = r.v.ReadFile(r.offset, b)
+	} else if marked, err = r.v.SalvageFile(r.offset, b); !s.cfg.Scrubber.MayMark(r.v, marked) {
+		err = storage.ErrWait
+	}
 	if generation != core.Generation(r.v.Origin()) {
 		err = core.ErrGeneration // compacted just now
 	}

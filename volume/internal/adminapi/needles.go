@@ -84,8 +84,8 @@ func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64,
 			CRC: n.Checksum, Name: n.Name, Mime: n.Mime, TTL: n.TTL.String(), Modified: n.LastModified, Gzipped: n.Gzipped,
 			Manifest: n.Manifest, Damage: n.Damage, Lost: n.Lost})
 		// The masters know of missing shards, and of a disk that has failed as a whole.
-		if n.Damage != "" && !n.Lost && v.Disabled().Err() == nil && s.cfg.Scrubber.NoteDamaged(v, n.Key) {
-			s.node.Changed()
+		if n.Damage != "" && !n.Lost && v.Disabled().Err() == nil {
+			s.cfg.Scrubber.NoteDamaged(v, n.Key)
 		}
 		last := &page.Needles[len(page.Needles)-1]
 		if pair != "" {

@@ -8,6 +8,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/replication"
 	"weed/volume/internal/foreign"
 )
 
@@ -31,10 +32,15 @@ func (s *handler) compareOrphan(ctx *fasthttp.RequestCtx) (wire.OrphanStatus, er
 	if err != nil {
 		return wire.OrphanStatus{}, err
 	}
+	needed := s.cfg.RepairFromOrphan(v, replication.Server(order.Server))
 	if order.Reclaim {
 		return s.cfg.Preparations.Reclaim(v, order)
 	}
-	return s.cfg.Preparations.Compare(v, order)
+	status, err := s.cfg.Preparations.Compare(v, order)
+	if needed && status.Verdict != wire.OrphanAhead && status.Verdict != wire.OrphanUnrelated {
+		status.Verdict = "" // the masters keep such a copy, and ask again
+	}
+	return status, err
 }
 
 // getOrphanLog serves wire.PathOrphan.

@@ -47,6 +47,8 @@ type Healer interface {
 	Heal(v *replica.Volume, key blob.Key) bool
 	// HealAfter repairs the cause of err, if that is damage. It reports whether to retry the operation.
 	HealAfter(v *replica.Volume, p *blob.Path, err error) bool
+	// DeleteLost deletes a blob that no copy has intact. For any other blob it returns damage.
+	DeleteLost(v *replica.Volume, p *blob.Path, damage error) error
 	// NoteFailedRead records damage that was not repaired.
 	NoteFailedRead(v *replica.Volume, key blob.Key, replicated bool)
 }

@@ -6,9 +6,12 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/blob"
 	"weed/internal/http/httpx"
+	"weed/replica"
 	"weed/replication"
 	"weed/storage"
+	"weed/volume/internal/core"
 	"weed/volume/internal/httperr"
 )
 
@@ -35,7 +38,7 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 		})
 	}
 	if err != nil {
-		s.failDelete(ctx, err)
+		s.failDelete(ctx, v, &p, err)
 		return
 	}
 	followed := b.Manifest && !isFalse(ctx.QueryArgs().Peek("cm"))
@@ -62,7 +65,7 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 		return
 	}
 	if err != nil {
-		s.failDelete(ctx, err)
+		s.failDelete(ctx, v, &p, err)
 		return
 	}
 	if followed {
@@ -71,8 +74,15 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 	answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, size))
 }
 
-// failDelete sends the error of a delete. A missing blob gets the response that clients of this API expect.
-func (s *Handler) failDelete(ctx *fasthttp.RequestCtx, err error) {
+// failDelete sends the error of a delete. A missing blob gets the response that clients of this API expect. A lost blob is deleted
+// after all, unless the request has conditions, which can't be checked.
+func (s *Handler) failDelete(ctx *fasthttp.RequestCtx, v *replica.Volume, p *blob.Path, err error) {
+	if core.IsDamage(err) && wantedBy(ctx) == nil {
+		if err = s.healer.DeleteLost(v, p, err); err == nil {
+			answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, 0))
+			return
+		}
+	}
 	if errors.Is(err, storage.ErrNotFound) {
 		answerJSON(ctx, fasthttp.StatusNotFound, appendSize(nil, 0))
 		return

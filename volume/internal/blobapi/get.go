@@ -56,11 +56,11 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	copied := s.node.Store.Member(p.Volume)
 	whole := len(ctx.URI().QueryString())+len(ctx.Request.Header.PeekCanonical(headerRange)) == 0
 	c, ok, err := s.lookUp(r, copied, v, &p, whole)
-	if ok && copied != nil && err != nil {
+	if ok && err != nil {
 		if s.healer.HealAfter(v, &p, err) {
 			c, ok, err = s.lookUp(r, copied, v, &p, whole)
 		}
-		if ok && core.IsDamage(err) && s.answerFromOther(ctx, copied) {
+		if ok && copied != nil && core.IsDamage(err) && s.answerFromOther(ctx, copied) {
 			s.healer.NoteFailedRead(v, p.Key, true)
 			return
 		}

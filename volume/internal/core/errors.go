@@ -16,6 +16,9 @@ var ErrUnsettled = fmt.Errorf("%w: this copy does not know what the others have"
 
 var errCopyOf = errors.New("another copy can't confirm these bytes")
 
+// ErrNoIntactCopy says that every member was asked for a damaged record, and that none has it.
+var ErrNoIntactCopy = errors.New("no other copy has it intact")
+
 // ErrOtherMasters is for masters of another cluster than the one that this server belongs to.
 var ErrOtherMasters = errors.New("this volume server belongs to another cluster of masters")
 

@@ -10,6 +10,7 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/disk/iosched"
+	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
@@ -35,6 +36,8 @@ type Node struct {
 	// Disks describes the directories. AnyDiskOut reports whether one is out of service. The owner sets them, too.
 	Disks      func() []wire.Disk
 	AnyDiskOut func() bool
+	// OldLogs opens the earlier copies of a volume in other directories, which the caller closes. The owner sets it, too.
+	OldLogs func(blob.VolumeID) []vfs.File
 	// Turn waits until the disk of a directory has time for so many bytes of background work: see iosched. The owner sets it, too.
 	Turn func(ctx context.Context, dir string, class iosched.Class, bytes int) error
 

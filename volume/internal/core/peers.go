@@ -12,6 +12,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/replica"
+	"weed/storage"
 	"weed/storage/upkeep"
 )
 
@@ -35,18 +36,29 @@ func (n *Node) OthersOf(id blob.VolumeID) (others []string) {
 
 // LogOf reads another server's copy of a volume's log.
 func (n *Node) LogOf(other string, v *replica.Volume) upkeep.Source {
+	return n.readFrom(other, wire.PathVolumeLog, v)
+}
+
+// OrphanLogOf is LogOf for a copy that is no member. Its log may be of another generation.
+func (n *Node) OrphanLogOf(other string, v *replica.Volume) upkeep.Source {
+	return n.readFrom(other, wire.PathOrphanRecords, v)
+}
+
+func (n *Node) readFrom(other, path string, v *replica.Volume) upkeep.Source {
 	return func(p []byte, offset int64) error {
 		ctx, cancel := context.WithTimeout(context.Background(), FetchTimeout)
 		defer cancel()
 		status, body, err := n.Client.Forward(ctx, &client.Request{
 			Method: fasthttp.MethodGet, Host: other, Idempotent: true,
-			Path: fmt.Sprintf("%s?volumeId=%d&generation=%s&offset=%d&length=%d", wire.PathVolumeLog, v.ID(), Generation(v.Origin()), offset, len(p)),
+			Path: fmt.Sprintf("%s?volumeId=%d&generation=%s&offset=%d&length=%d", path, v.ID(), Generation(v.Origin()), offset, len(p)),
 		}, p[:0:len(p)])
 		switch {
 		case err != nil:
 			return err
 		case status == fasthttp.StatusConflict:
 			return fmt.Errorf("%w: %w", errCopyOf, ErrGeneration)
+		case status == fasthttp.StatusInternalServerError: // its disk has failed the read
+			return fmt.Errorf("%w: %w: %.200s", errCopyOf, storage.ErrCorrupt, body)
 		case status != fasthttp.StatusOK:
 			return fmt.Errorf("%w: %d %.200s", errCopyOf, status, body)
 		case len(body) != len(p):

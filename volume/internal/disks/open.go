@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
@@ -59,8 +60,32 @@ func (a *anchor) check(fsys vfs.FS, dir string) error {
 // files returns the file system of the latest opening.
 func (s *site) files() vfs.FS { return s.m.view(router{s.m, s.fs.Load(), s.path}) }
 
-// load opens the directory and its volumes through a new file system.
-func (s *site) load() (l loaded) {
+// maxLoads bounds the attempts of load.
+const maxLoads = 4
+
+// load opens the directory and its volumes. While the disk tries a bad sector of one volume, it counts as hung, and other volumes fail to
+// open. So the directory is then opened again, with that sector known.
+func (s *site) load() loaded {
+	for attempt := 1; ; attempt++ {
+		hangs := s.watch.Hangs()
+		l := s.loadOnce()
+		if l.err != nil || s.watch.Hangs() == hangs || attempt == maxLoads {
+			return l
+		}
+		s.anchor.Store(nil)
+		l.abort()
+		for s.fs.Load().Fence(disk.ErrHung); s.watch.Status().Hung || !s.fs.Load().Quiet(); {
+			select {
+			case <-s.m.ending:
+				return loaded{err: disk.ErrHung}
+			case <-time.After(s.m.cfg.HungAfter / 20):
+			}
+		}
+	}
+}
+
+// loadOnce opens the directory and its volumes through a new file system.
+func (s *site) loadOnce() (l loaded) {
 	var own atomic.Pointer[anchor]
 	fsys := disk.NewFS(s.m.raw, s.watch, func() error { return own.Load().check(s.m.raw, s.path) })
 	s.fs.Store(fsys)
@@ -85,6 +110,7 @@ func (s *site) load() (l loaded) {
 		}
 	}
 	s.anchor.Store(own.Load())
+	s.recallSectors()
 	var loading sync.WaitGroup
 	for range loaders {
 		loading.Go(l.listing.Load)
@@ -93,17 +119,29 @@ func (s *site) load() (l loaded) {
 	return l
 }
 
+// sectorPatience, times Config.HungAfter, covers the attempts of a drive and of the kernel at one bad sector.
+const sectorPatience = 24
+
 // awaitFirst waits for the first opening, unless the disk hangs. Then the server starts without the directory.
+// A server can't start without its only directory, and its next start would meet the same bad sector. So it waits much longer.
 func (s *site) awaitFirst() loaded {
+	patient := len(s.m.sites) == 1
+	patience := time.NewTimer(0)
+	defer patience.Stop()
 	for {
 		changed := s.watch.Changed()
-		if status := s.watch.Status(); status.Hung {
+		status := s.watch.Status()
+		if patience.Stop(); status.Hung && patient {
+			patience.Reset(sectorPatience * s.m.cfg.HungAfter)
+		} else if status.Hung {
 			s.broken.Store(&status)
 			return loaded{err: fmt.Errorf("directory %s: %w", s.path, disk.ErrHung)}
 		}
 		select {
 		case l := <-s.loading:
 			return l
+		case <-patience.C:
+			patient = false
 		case <-changed:
 		}
 	}

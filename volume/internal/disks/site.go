@@ -49,6 +49,7 @@ type site struct {
 	stuck     atomic.Pointer[string] // why a drain does not advance
 
 	othersCanRead atomic.Bool // as of the latest probe
+	sectors       sectorCount
 
 	loading chan loaded // hands the first opening to Manager.Open
 	first   loaded      // between Manager.Open and Manager.Serve
@@ -146,6 +147,7 @@ func (s *site) keep() {
 		if s.step() {
 			s.admitLate(s.load())
 		}
+		s.saveSectors()
 	}
 }
 
@@ -266,7 +268,7 @@ func leftoverOf(v *storage.Volume) roster.Leftover {
 
 // wasMovedTo reports whether an old copy is unchanged since a move has copied it, and the served copy has no known damage.
 func (s *site) wasMovedTo(old *storage.Volume, served *replica.Volume) bool {
-	return slices.Contains(s.remembered().Left, leftoverOf(old)) && served.Collection() == old.Collection() && !served.LostEnd() &&
+	return slices.Contains(s.remembered().Left, leftoverOf(old)) && served.Collection() == old.Collection() && !served.LostEnd() && !served.HasMarks() &&
 		served.ReadOnly()&(storage.CauseDamaged|storage.CauseDisk) == 0
 }
 
@@ -282,7 +284,7 @@ func (s *site) describe(d *storage.DirectoryStatus) wire.Disk {
 	out := wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes, Punches: true,
 		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
 		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
-		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount)}
+		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount), BadSectors: s.badSectors()}
 	if s.othersCanRead.Load() && !entry.Forgotten {
 		out.ReadablePath, _ = filepath.Abs(s.path) // without a working directory there is no advice
 	}

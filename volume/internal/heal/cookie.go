@@ -1,6 +1,9 @@
 package heal
 
 import (
+	"context"
+	"encoding/binary"
+	"slices"
 	"sync"
 	"time"
 
@@ -8,6 +11,7 @@ import (
 	"weed/replica"
 	"weed/storage"
 	"weed/storage/record"
+	"weed/storage/upkeep"
 )
 
 // cookieChecks bounds how often per second other servers are asked whether a cookie is right here. A client that guesses
@@ -63,10 +67,35 @@ func (h *Healer) healCookie(v *replica.Volume, p *blob.Path) bool {
 			h.node.Log.Error("the cookie of a blob is damaged, and is not repaired", "volume", v.ID(), "offset", offset, "error", err)
 			continue
 		}
-		h.scrub.NoteRepaired(v.ID(), offset)
+		h.scrub.NoteRepaired(v, offset, true)
 		h.node.Log.Warn("a record with a damaged cookie was replaced from another copy", "volume", v.ID(), "offset", offset,
 			"bytes", repaired.Length, "from", other)
 		return true
 	}
-	return false
+	return h.restoreCookie(v, p.Cookie, offset, end)
+}
+
+// restoreCookie writes a client's cookie into a record that has its sum only with that cookie. So the last copy does not answer 404 for
+// a blob whose cookie is damaged.
+func (h *Healer) restoreCookie(v *replica.Volume, cookie blob.Cookie, offset, end int64) bool {
+	row, known := v.RowAt(offset)
+	sum := v.SumWithCookie(offset, cookie)
+	if !known || sum == 0 {
+		return false
+	}
+	confirmed := row.Sum.CRC() == sum
+	if !confirmed && row.Sum&record.Secondhand != 0 { // this copy may have been created from the damaged record
+		confirmed = slices.ContainsFunc(h.SumsOfOthers(context.Background(), v)(row.Number), func(s upkeep.Sums) bool { return s[row.Offset].CRC() == sum })
+	}
+	if !confirmed {
+		return false
+	}
+	h.scrub.NoteFound()
+	return h.mend(v, storage.Damage{Offset: offset, Sum: sum}, end, "the request", func(p []byte, at int64) error {
+		_, err := v.ReadFile(at, p)
+		if at == offset {
+			binary.BigEndian.PutUint32(p, uint32(cookie))
+		}
+		return err
+	}) == nil
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"sync"
+	"syscall"
 
 	"weed/internal/blob"
 	"weed/internal/disk/iosched"
@@ -16,8 +18,6 @@ import (
 	"weed/volume/internal/core"
 	"weed/volume/internal/scrub"
 )
-
-var errNoOtherCopy = errors.New("there is no other copy to repair it from")
 
 // A Healer repairs damaged records from other copies: for scrubs, compactions and requests.
 type Healer struct {
@@ -37,6 +37,9 @@ func New(node *core.Node, cfg scrub.Config) (*Healer, *scrub.Scrubber) {
 
 // Volumes implements scrub.Target.
 func (h *Healer) Volumes() []storage.PlacedStatus { return h.node.Store.Volumes() }
+
+// Volume implements scrub.Target.
+func (h *Healer) Volume(id blob.VolumeID) (*replica.Volume, bool) { return h.node.Store.Volume(id) }
 
 // KeepFile implements scrub.Target.
 func (h *Healer) KeepFile(name string, content []byte) error {
@@ -64,25 +67,73 @@ func (h *Healer) Turn(ctx context.Context, v *replica.Volume, bytes int) error {
 
 // Repair implements scrub.Target.
 func (h *Healer) Repair(v *replica.Volume, d storage.Damage, end int64) error {
-	others := h.node.OthersOf(v.ID())
-	if len(others) == 0 {
-		return errNoOtherCopy
-	}
 	var failures error
-	for _, other := range others {
-		repaired, err := v.Mend(d, end, h.node.LogOf(other, v))
-		if err != nil {
-			failures = errors.Join(failures, fmt.Errorf("from %s: %w", other, err))
-			continue
+	verdict := core.ErrNoIntactCopy
+	for _, other := range h.node.OthersOf(v.ID()) {
+		err := h.mend(v, d, end, other, h.node.LogOf(other, v))
+		if err == nil || errors.Is(err, upkeep.ErrNotKept) {
+			return err
 		}
-		if repaired.Changed > 0 { // else another caller was faster
-			h.scrub.NoteRepaired(v.ID(), d.Offset)
-			h.node.Log.Warn("a damaged record of a volume was replaced from another copy", "volume", v.ID(),
-				"offset", d.Offset, "bytes", repaired.Length, "written", repaired.Changed, "from", other)
+		if failures = errors.Join(failures, fmt.Errorf("from %s: %w", other, err)); !errors.Is(err, upkeep.ErrUnfit) {
+			verdict = nil
 		}
+	}
+	if h.mendFromOldFiles(v, d, end) {
 		return nil
 	}
-	return failures
+	return errors.Join(verdict, failures)
+}
+
+// mend repairs a record from one source.
+func (h *Healer) mend(v *replica.Volume, d storage.Damage, end int64, name string, from upkeep.Source) error {
+	repaired, err := v.Mend(d, end, from)
+	if err != nil {
+		return err
+	}
+	if h.scrub.NoteRepaired(v, d.Offset, repaired.Changed > 0); repaired.Changed > 0 {
+		h.node.Log.Warn("a damaged record of a volume was replaced from another copy", "volume", v.ID(),
+			"offset", d.Offset, "bytes", repaired.Length, "written", repaired.Changed, "from", name)
+	}
+	return nil
+}
+
+// Recreate implements scrub.Target. The copy stays in its group meanwhile, so the volume never has a copy less.
+func (h *Healer) Recreate(ctx context.Context, v *replica.Volume) error {
+	if v.Foreign() || v.ReadOnly()&storage.CauseFiles != 0 {
+		return errors.New("its files are another program's, or can't be written: move the copy to another server with volume.move")
+	}
+	dir := slices.IndexFunc(h.node.Store.Directories(), func(d storage.DirectoryStatus) bool { return path.Clean(d.Path) == v.Directory() })
+	if dir < 0 {
+		return storage.ErrNoVolume
+	}
+	if err := h.node.Store.MoveWith(ctx, v, dir, h.node.Self, otherCopies{h.node, v}); err != nil {
+		return err
+	}
+	h.node.Log.Warn("the files of a damaged volume were written again", "volume", v.ID())
+	h.node.Changed()
+	return nil
+}
+
+// otherCopies reads a log from any other member, for storage.Move.FillFrom.
+type otherCopies struct {
+	node *core.Node
+	v    *replica.Volume
+}
+
+// ReadAt fails with EIO unless it is worth waiting for a member. A copy that takes no writes any more waits for none, because the others may be
+// waiting for it.
+func (o otherCopies) ReadAt(p []byte, offset int64) (int, error) {
+	var failure error = syscall.EIO
+	for _, other := range o.node.OthersOf(o.v.ID()) {
+		err := o.node.LogOf(other, o.v)(p, offset)
+		if err == nil {
+			return len(p), nil
+		}
+		if !core.IsDamage(err) && !errors.Is(err, core.ErrGeneration) && o.v.Unwritable() == nil {
+			failure = err
+		}
+	}
+	return 0, failure
 }
 
 // SumsOfOthers implements scrub.Target.

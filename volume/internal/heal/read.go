@@ -23,7 +23,7 @@ var notHealed = outage.Kind{Began: "a blob is damaged, and is not repaired", Lev
 // whether to retry the operation.
 func (h *Healer) HealAfter(v *replica.Volume, p *blob.Path, err error) bool {
 	switch {
-	case err == nil || h.node.Store.Member(p.Volume) == nil:
+	case err == nil:
 		return false
 	case core.IsDamage(err):
 		return h.Heal(v, p.Key)
@@ -59,10 +59,7 @@ func (h *Healer) Heal(v *replica.Volume, key blob.Key) bool {
 
 // NoteFailedRead records that a read of a blob has failed for damage that remains.
 func (h *Healer) NoteFailedRead(v *replica.Volume, key blob.Key, replicated bool) {
-	if !h.scrub.NoteDamaged(v, key) {
-		return
-	}
-	if h.node.Changed(); !replicated { // with other copies heal has counted it
+	if h.scrub.NoteDamaged(v, key) && !replicated { // with other copies heal has counted it
 		h.scrub.NoteFound()
 	}
 }

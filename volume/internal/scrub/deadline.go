@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"weed/internal/wire"
@@ -45,6 +46,9 @@ func (s *Scrubber) Describe(disks []wire.Disk, volumes []storage.PlacedStatus) {
 		d := &disks[v.Directory]
 		if state.hasDamage() {
 			d.Damaged++
+		}
+		if state.needsVacuum() && (d.NeedsVacuum == 0 || rand.N(2) == 0) { // a volume that can't be vacuumed must not hide the others
+			d.NeedsVacuum = uint32(v.ID)
 		}
 		d.Scrub.OldestSeconds = max(d.Scrub.OldestSeconds, int64(now.Sub(state.since).Seconds()), 1)
 		if state.ordered || state.underWay || rate > 0 && !state.due.After(now) {

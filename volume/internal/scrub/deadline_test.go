@@ -64,7 +64,7 @@ func TestFailedPassKeepsItsPlaceOnce(t *testing.T) {
 			if id != want {
 				t.Fatalf("pass %d is of volume %d, want %d", n, id, want)
 			}
-			s.finish(s.stateOf(id), nil, errStuck, nil)
+			s.finish(s.stateOf(id), errStuck, nil)
 			time.Sleep(time.Hour)
 		}
 	})

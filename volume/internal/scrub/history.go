@@ -85,8 +85,12 @@ func (s *Scrubber) recall() history {
 	defer s.mu.Unlock()
 	s.recalled = maps.Clone(known)
 	for i := range volumes {
+		state := s.state(volumes[i].ID)
+		if v, ok := s.target.Volume(volumes[i].ID); ok && v.HasMarks() {
+			state.unlisted = true
+		}
 		// A damaged copy comes first, because it waits for its repair.
-		if state := s.state(volumes[i].ID); isDamaged(&volumes[i]) {
+		if isDamaged(&volumes[i]) || state.unlisted {
 			state.intact, state.place = false, time.Time{}
 		}
 	}
@@ -100,19 +104,11 @@ func (s *Scrubber) newState(id blob.VolumeID) *scrubState {
 		return &scrubState{since: time.Now()}
 	}
 	delete(s.recalled, id)
-	state := &scrubState{since: time.Unix(int64(e.second), 0), intact: e.intact, damagedBefore: e.damaged}
+	state := &scrubState{since: time.Unix(int64(e.second), 0), intact: e.intact, flaws: flaws{unlisted: e.damaged}}
 	if e.intact {
 		state.place = state.since
 	}
 	return state
-}
-
-// saveSoon follows a change of the known damage, which a restart must not hide.
-func (s *Scrubber) saveSoon() {
-	select {
-	case s.save <- struct{}{}:
-	default:
-	}
 }
 
 // awaitSave returns false if ctx ends before the next save is due.

@@ -45,13 +45,13 @@ func TestDamageOfAReadEndsWithItsBlob(t *testing.T) {
 	scrub := New(s, Config{}, slog.New(slog.DiscardHandler))
 	v, _ := s.Volume(2)
 	scrub.NoteDamaged(v, 3)
-	if scrub.forgetDeleted(); damagedVolumes(s, scrub) != 1 {
+	if scrub.flawsOf(v); damagedVolumes(s, scrub) != 1 {
 		t.Error("the damage is forgotten")
 	}
 	if _, err := v.Delete(3, 0); err != nil {
 		t.Fatal(err)
 	}
-	if scrub.forgetDeleted(); damagedVolumes(s, scrub) != 0 {
+	if scrub.flawsOf(v); damagedVolumes(s, scrub) != 0 {
 		t.Error("a deleted blob counts as damaged")
 	}
 }

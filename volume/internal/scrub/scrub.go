@@ -28,21 +28,24 @@ const (
 	scrubRetry = 10 * time.Minute
 	// scrubLook is how often the scrubber looks for new volumes.
 	scrubLook = time.Minute
-	// maxDamagedListed bounds the damage that is remembered of one volume.
+	// maxDamagedListed bounds the damage that is reported of one volume.
 	maxDamagedListed = 64
 )
 
 // Target is the server, as its scrubber sees it. An error says why a volume can't be read now, or not be repaired.
 type Target interface {
 	Volumes() []storage.PlacedStatus
+	Volume(id blob.VolumeID) (*replica.Volume, bool)
 	// KeepFile and KeptFiles write and read a small file in all directories, as storage.Store does.
 	KeepFile(name string, content []byte) error
 	KeptFiles(name string) ([][]byte, error)
 	// Extent returns a volume, and the offset up to which its log is known to equal the other copies. of is the
 	// generation of the file, read before that offset.
 	Extent(id blob.VolumeID) (v *replica.Volume, of string, end int64, err error)
-	// Repair replaces the record where the damage begins with the record of another copy.
+	// Repair replaces the record where the damage begins with the record of another copy. The error may be core.ErrNoIntactCopy.
 	Repair(v *replica.Volume, d storage.Damage, end int64) error
+	// Recreate writes the files of a volume again, and so moves them to other sectors.
+	Recreate(ctx context.Context, v *replica.Volume) error
 	// SumsOfOthers returns upkeep.ScrubOptions.Others for one pass.
 	SumsOfOthers(ctx context.Context, v *replica.Volume) func(first int64) []upkeep.Sums
 	// Turn waits until the disk of a volume has time for so many bytes.
@@ -56,6 +59,7 @@ type Config struct {
 	BytesPerSecond int64         // 0: on request only
 	Every          time.Duration // the pause after a volume's pass
 	Deadline       time.Duration // raises the rate until all volumes are read within this time; 0 for a fixed rate
+	TendEvery      time.Duration // how often known damage is looked after; 0 for tendEvery
 }
 
 // rateFor returns the rate for volumes of a total size. A round takes two thirds of the deadline, because restarts lose time, and the
@@ -72,6 +76,8 @@ func (c Config) rateFor(bytes int64) int64 {
 type Scrubber struct {
 	// Shards checks the shards of a coded volume. The owner sets it before anything runs.
 	Shards func(ctx context.Context, v *replica.Volume, pace storage.Pace) error
+	// Changed is called when the masters should hear of damage. It must not wait. The owner may set it, too.
+	Changed func()
 
 	target Target
 	cfg    Config
@@ -79,6 +85,7 @@ type Scrubber struct {
 	logger *slog.Logger
 	wake   chan struct{} // capacity 1
 	save   chan struct{} // capacity 1; asks to save the history now
+	tend   chan struct{} // capacity 1; asks for the repairs that are due
 
 	bytes, found, repaired atomic.Uint64 // since the server was started
 
@@ -104,12 +111,8 @@ type scrubState struct {
 	bytes      int64
 	failure    string
 	repaired   uint64
-	damaged    []wire.DamagedRange
-	failed     *failedRepairs // of the last pass that has ended; nil for none
-	// unreadable has the blobs of the damaged ranges that reads have met since the last pass, by their offsets.
-	unreadable map[int64]unreadableBlob
-	// damagedBefore says that the last process knew of damage, and that no pass has ended since.
-	damagedBefore bool
+	flaws
+	repairs
 }
 
 // New returns a scrubber that is not running yet.
@@ -120,7 +123,8 @@ func New(target Target, cfg Config, logger *slog.Logger) *Scrubber {
 	return &Scrubber{
 		target: target, cfg: cfg, rate: cfg.BytesPerSecond, logger: logger,
 		pace: &pause.Pacer{BytesPerSecond: cmp.Or(cfg.BytesPerSecond, orderedScrubRate)},
-		wake: make(chan struct{}, 1), save: make(chan struct{}, 1), volumes: map[blob.VolumeID]*scrubState{},
+		wake: make(chan struct{}, 1), save: make(chan struct{}, 1), tend: make(chan struct{}, 1),
+		Changed: func() {}, volumes: map[blob.VolumeID]*scrubState{},
 	}
 }
 
@@ -151,7 +155,7 @@ func (s *Scrubber) unrepaired() (n float64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, state := range s.volumes {
-		n += float64(len(state.damaged))
+		n += float64(state.harmful())
 	}
 	return n
 }
@@ -162,7 +166,7 @@ func (s *Scrubber) Run(ctx context.Context) {
 	defer passes.Wait()
 	saved := s.recall()
 	passes.Go(func() { s.keepHistory(ctx, saved) })
-	passes.Go(func() { s.retryRepairs(ctx) })
+	passes.Go(func() { s.tendAll(ctx, &passes) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -197,7 +201,7 @@ func (s *Scrubber) next() (next blob.VolumeID) {
 	var first *scrubState
 	for _, id := range ids {
 		state := s.state(id)
-		if !state.ordered && (s.rate == 0 && !state.damagedBefore || state.due.After(now)) {
+		if !state.ordered && (s.rate == 0 && !state.unlisted || state.due.After(now)) {
 			continue
 		}
 		if first == nil || state.ordered && !first.ordered || state.ordered == first.ordered && state.place.Before(first.place) {
@@ -256,7 +260,7 @@ func (s *Scrubber) passUnlessStuck(ctx context.Context, id blob.VolumeID, passes
 		}
 		if err == nil && v.Disabled().Err() != nil && s.bytes.Load() == before {
 			cancel(errStuck)
-			s.finish(s.stateOf(id), nil, errStuck, nil)
+			s.finish(s.stateOf(id), errStuck, nil)
 			return
 		}
 	}
@@ -274,19 +278,15 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	state := s.state(id)
 	state.underWay, state.ordered = state.ordered, false
 	s.reading, s.offset, s.length = id, 0, end
-	wasDamaged := state.failed != nil // a retry may have repaired all of it
+	for i := range state.list {
+		state.list[i].unseen = true
+	}
 	s.mu.Unlock()
-	var damaged []wire.DamagedRange
-	repaired, entries, failed := 0, 0, &failedRepairs{generation: of}
+	repaired, left, entries := false, 0, 0
 	found := func(d storage.Damage) bool {
 		ok := s.damage(v, end, d)
-		if ok {
-			repaired++
-		} else if len(damaged) < maxDamagedListed {
-			damaged = append(damaged, wire.DamagedRange{Offset: d.Offset, Length: d.Length, Reason: d.Reason})
-			if !d.InVain {
-				failed.damage = append(failed.damage, d)
-			}
+		if !ok {
+			left++
 		}
 		return ok
 	}
@@ -305,18 +305,23 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	if err == nil && core.Generation(v.Origin()) != of {
 		err = errors.New("the log was compacted meanwhile, and is read again")
 	}
-	if err == nil {
-		s.keepFailed(state, failed)
-		s.mu.Lock()
+	if err != nil { // what the pass has found so far stays known
+		s.finish(state, err, shardsErr)
+		return
+	}
+	s.noteUnlinked(v)
+	s.edit(v, func(state *scrubState) {
 		s.recent.add(v.SizeBytes(), time.Since(began))
-		s.mu.Unlock()
-	}
-	if err == nil && v.Unlinked() {
-		damaged = append(damaged, wire.DamagedRange{Length: end, Reason: "the file of the log was deleted"})
-	}
-	s.finish(state, damaged, err, shardsErr)
-	if err == nil && (repaired+entries > 0 || wasDamaged) && len(damaged) == 0 {
+		state.list = slices.DeleteFunc(state.list, func(f flaw) bool { return f.unseen })
+		repaired = state.repairedSincePass || entries > 0
+		state.unlisted, state.openedDamaged, state.repairedSincePass = left > maxFlaws, v.DamagedWhenOpened(), false
+	})
+	s.flawsOf(v)
+	if s.finish(state, nil, shardsErr); left == 0 && repaired {
 		s.target.Healed(v, end)
+	}
+	if now, ok := s.target.Volume(id); ok && now.DamagedWhenOpened() {
+		now.AllowRenewal()
 	}
 }
 
@@ -345,20 +350,27 @@ func (s *Scrubber) reached(offset int64) {
 
 // damage deals with what a pass has found.
 func (s *Scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (repaired bool) {
-	var err error
+	if d.Offset == storage.WholeCopy { // that would close the volume under this pass
+		s.found.Add(uint64(s.note(v, d)))
+		return false
+	}
+	err := core.ErrNoIntactCopy
 	if !d.InVain {
 		s.found.Add(1)
 		if err = s.target.Repair(v, d, end); err == nil {
+			s.noteOutcome(v, d, nil)
 			return true
 		}
 	}
+	s.note(v, d)
+	s.noteOutcome(v, d, err)
 	s.logger.Error("a volume is damaged, and is not repaired", "volume", v.ID(), "offset", d.Offset, "bytes", d.Length,
 		"reason", d.Reason, "error", err)
 	return false
 }
 
 // finish ends a pass.
-func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, shardsErr error) {
+func (s *Scrubber) finish(state *scrubState, err, shardsErr error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	now := time.Now()
@@ -372,17 +384,13 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 		if shardsErr != nil { // no early retry: the other shards were read, and the masters rebuild these
 			state.failure = shardsErr.Error()
 		}
-		if state.hasDamage() != (len(damaged) > 0) {
-			s.saveSoon()
-		}
-		state.damaged, state.finishedAt, state.bytes = damaged, now, s.offset
-		state.unreadable, state.damagedBefore = nil, false
-		if state.intact = len(damaged) == 0 && shardsErr == nil; shardsErr == nil {
+		state.finishedAt, state.bytes = now, s.offset
+		if state.intact = len(state.list) == 0 && shardsErr == nil; shardsErr == nil {
 			state.since = now
 		}
 	}
 	// A replicated volume may be unsettled just after a start. Nothing was read, so it keeps its place, and is due at the next look.
-	if errors.Is(err, core.ErrUnsettled) {
+	if state.unsettled = errors.Is(err, core.ErrUnsettled); state.unsettled {
 		state.due, failedBefore = now.Add(min(s.cfg.Every, scrubLook)), false
 	}
 	// After one failure a volume keeps its place, or it would wait for a whole round. A volume that keeps failing must not hold up the others.
@@ -393,13 +401,11 @@ func (s *Scrubber) finish(state *scrubState, damaged []wire.DamagedRange, err, s
 }
 
 // NoteRepaired counts a record that was repaired, for a pass or for a read.
-func (s *Scrubber) NoteRepaired(id blob.VolumeID, offset int64) {
-	s.repaired.Add(1)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	state := s.state(id)
-	state.repaired++
-	s.forgetDamage(state, offset)
+func (s *Scrubber) NoteRepaired(v *replica.Volume, offset int64, changed bool) {
+	if s.noteOutcome(v, storage.Damage{Offset: offset}, nil); changed { // else another caller was faster
+		s.repaired.Add(1)
+		s.edit(v, func(state *scrubState) { state.repaired++ })
+	}
 }
 
 // Order requests a scrub of a volume now, or of all volumes for id 0.
@@ -410,13 +416,11 @@ func (s *Scrubber) Order(id blob.VolumeID) {
 	}
 	s.mu.Lock()
 	for _, id := range ids {
-		s.state(id).ordered = true
+		state := s.state(id)
+		state.ordered, state.retryAt = true, time.Time{}
 	}
 	s.mu.Unlock()
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	signal(s.wake)
 }
 
 // Status reports on one volume, or on all volumes for id 0.
@@ -430,7 +434,7 @@ func (s *Scrubber) Status(id blob.VolumeID) wire.ScrubStatus {
 			continue
 		}
 		v := wire.VolumeScrub{ID: uint32(of), Pending: state.ordered || state.underWay, Bytes: state.bytes, Error: state.failure,
-			Mended: state.repaired, Damaged: state.damaged, DamagedBefore: state.damagedBefore}
+			Mended: state.repaired, Damaged: state.ranges(), DamagedBefore: state.unlisted && len(state.list) == 0}
 		if !state.finishedAt.IsZero() {
 			v.FinishedAtSecond = state.finishedAt.Unix()
 		}

@@ -67,6 +67,8 @@ func (s *shelf) Repair(v *replica.Volume, d storage.Damage, end int64) error {
 	return err
 }
 
+func (s *shelf) Recreate(context.Context, *replica.Volume) error { return errors.ErrUnsupported }
+
 func (s *shelf) SumsOfOthers(context.Context, *replica.Volume) func(int64) []upkeep.Sums { return nil }
 
 func (s *shelf) Turn(ctx context.Context, _ *replica.Volume, _ int) error {

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weed/internal/wire"
 	"weed/replication"
 	"weed/storage"
 )
@@ -13,15 +14,22 @@ import (
 // givenUpAtOnce is how many tombstones share a commit.
 const givenUpAtOnce = 256
 
-// giveUp is wire.StepGiveUp. Without the lost blobs a compaction succeeds, and so the rest of the volume gets its protection back.
+// giveUp is wire.StepGiveUp and wire.StepGiveUpDamaged.
+// Without the lost blobs a compaction succeeds, and so the rest of the volume gets its protection back.
 func (j *job) giveUp() error {
 	v, err := j.node.Volume(j.volumeID())
 	if err != nil {
 		return err
 	}
-	coding, coded := v.Coding()
-	if !coded {
+	from, end := int64(0), v.SizeBytes()
+	isLost := func(n *storage.LiveNeedle) bool { return n.Damage != "" && j.IsLost(v, n.Offset) }
+	switch coding, coded := v.Coding(); {
+	case j.order.Step == wire.StepGiveUp && !coded:
 		return fmt.Errorf("volume %d is not erasure-coded here", v.ID())
+	case j.order.Step == wire.StepGiveUp:
+		end, isLost = coding.Code().End(), func(n *storage.LiveNeedle) bool { return n.Lost }
+	case coded:
+		from = coding.Code().End()
 	}
 	if !v.Leads() {
 		return replication.ErrNotPrimary
@@ -29,8 +37,8 @@ func (j *job) giveUp() error {
 	defer j.node.Changed()
 	deletes, ctx := errgroup.WithContext(j.ctx)
 	deletes.SetLimit(givenUpAtOnce)
-	err = v.Live(0, coding.Code().End(), true, j.advanceIn(v.Directory()), func(n storage.LiveNeedle) bool {
-		if n.Lost {
+	err = v.Live(from, end, true, j.advanceIn(v.Directory()), func(n storage.LiveNeedle) bool {
+		if isLost(&n) {
 			deletes.Go(func() error {
 				err := v.GiveUp(&n)
 				if err == nil {
@@ -45,7 +53,7 @@ func (j *job) giveUp() error {
 	})
 	err = errors.Join(err, deletes.Wait(), j.ctx.Err())
 	if n := j.givenUp.Load(); n > 0 {
-		j.node.Log.Warn("an operator has given up blobs whose shards are lost", "volume", v.ID(), "blobs", n)
+		j.node.Log.Warn("an operator has given up lost blobs", "volume", v.ID(), "blobs", n)
 	}
 	return err
 }

@@ -70,7 +70,11 @@ func (j *job) build() error {
 	case number >= len(r.Holders) || r.Holders[number] == "" || j.network.Near(r.Holders[number]):
 		from = func(p []byte, offset int64) error { return r.Compute(number, p, offset) }
 	}
-	err = j.node.Shelf.Build(dir, r.Code, number, func(p []byte, offset int64) error {
+	build := j.node.Shelf.Build
+	if j.order.Partial && !here { // a shard that is here may have blocks that can't be computed just now
+		build = j.node.Shelf.BuildPartial
+	}
+	err = build(dir, r.Code, number, func(p []byte, offset int64) error {
 		if err := j.advance(len(p)); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"weed/internal/erasure"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/volume/internal/core"
 )
 
@@ -41,6 +42,8 @@ type Worker struct {
 	stuck   chan struct{}
 	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
 	Damaged func(blob.VolumeID)
+	// IsLost reports whether no member has the record at an offset intact. The owner sets it, too.
+	IsLost func(v *replica.Volume, offset int64) bool
 
 	mu    sync.Mutex      // guards what follows
 	ctx   context.Context // of steps; nil while the server does not run
@@ -151,7 +154,7 @@ func (j *job) run() error {
 		return j.inBulk(j.build)
 	case wire.StepProve:
 		return j.inBulk(j.prove)
-	case wire.StepGiveUp:
+	case wire.StepGiveUp, wire.StepGiveUpDamaged:
 		return j.inBulk(j.giveUp)
 	case wire.StepUse:
 		return j.use()
