@@ -113,6 +113,9 @@ func stateOfDisk(d *wire.ServerDisk) string {
 	if d.OldState {
 		words = append(words, "has an earlier state that is not in use")
 	}
+	if d.BadSectors > 0 {
+		words = append(words, "has had "+count(int(d.BadSectors), "bad sector"))
+	}
 	text := strings.Join(words, ", ")
 	if why := cmp.Or(d.Reason, d.Stuck, d.Warning, d.Unused); why != "" {
 		text += ": " + why

@@ -112,6 +112,10 @@ func (c *erasureGiveUp) checkLost(ctx context.Context, e *Env, v *client.Volume,
 	if !slices.ContainsFunc(silent, func(server string) bool { return !slices.Contains(lost, server) }) {
 		return nil
 	}
+	return errMayComeBack(silent)
+}
+
+func errMayComeBack(silent []string) error {
 	return fmt.Errorf("nothing was deleted, because that could destroy locked versions that come back with the servers that are down. "+
 		"Start these servers. Only if they are lost permanently, add -lost=%s", strings.Join(silent, ","))
 }

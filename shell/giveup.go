@@ -16,8 +16,8 @@ import (
 var giveUpCommands = []Spec{{
 	Name: "disk.giveup", Short: "After a loss, name the data that can't be read, and give it up.",
 	Long: "Use it only if the missing disks or servers are gone for ever. It lists the files and objects, and asks before it changes anything.\n" +
-		"Then it gives up the failed disks, the volumes without a copy, and the blobs with too few shards. The names stay, and their\n" +
-		"reads fail, until you upload them again, restore them or delete them.",
+		"Then it gives up the failed disks, the volumes without a copy, and the blobs with too few shards or with damage in every copy.\n" +
+		"The names stay, and their reads fail, until you upload them again, restore them or delete them.",
 	Example: "disk.giveup", New: func() Command { return new(giveUp) },
 }}
 
@@ -29,11 +29,12 @@ type giveUp struct {
 
 	disks   []wire.ServerDisk
 	volumes []client.Volume
+	damage  lostToDamage
 	locked  []uint32 // the volumes of which the plan has said that they may hold locked versions
 }
 
 func (c *giveUp) Flags(f *Flags) {
-	f.List(&c.lost, "lost", "The servers that are lost permanently, each as host:port. Needed to destroy locked versions in shards.", completeServers)
+	f.List(&c.lost, "lost", "The servers that are lost permanently, each as host:port. Needed to destroy locked versions.", completeServers)
 	c.consent.Flags(f)
 }
 
@@ -56,7 +57,10 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 	if c.volumes, err = listDecidedVolumes(ctx, e); err != nil {
 		return err
 	}
-	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !isLost(&v) }); len(c.volumes) == 0 {
+	if err := c.damage.find(ctx, e, &s, c.volumes); err != nil {
+		return err
+	}
+	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !isLost(&v) && !c.damage.has(v.ID) }); len(c.volumes) == 0 {
 		_, err := fmt.Fprintln(e.Out, "No volume is lost, so there is nothing to give up.")
 		return err
 	}
@@ -84,12 +88,13 @@ func (c *giveUp) ofShards(ctx context.Context, e *Env, v *client.Volume) *erasur
 
 // plan prints the names of what is lost, and returns the question.
 func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
-	names := 0
-	_, err := verifyNames(ctx, e, s, "", func(event *filer.VerifyEvent) (err error) {
+	names, unnamed := 0, slices.Clone(c.damage.blobs)
+	_, err := verifyNames(ctx, e, s, strings.Join(unnamed[:min(len(unnamed), maxNamedBlobs)], " "), func(event *filer.VerifyEvent) (err error) {
 		if event.Failure != "" {
 			_, err = fmt.Fprintln(e.Err, event.Failure)
 		} else if event.Dangling != nil {
 			names++
+			unnamed = slices.DeleteFunc(unnamed, func(fid string) bool { return isSameBlob(fid, event.Dangling.FID) })
 			_, err = fmt.Fprintln(e.Out, danglingText(event.Dangling))
 		}
 		return err
@@ -97,15 +102,22 @@ func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("nothing was given up, because the lost files and objects can't be listed: %w", explain(err))
 	}
+	for _, fid := range unnamed {
+		fmt.Fprintln(e.Out, "the blob", fid)
+	}
 	var ids, buckets []string
 	for i := range c.volumes {
 		v := &c.volumes[i]
 		ids = append(ids, fmt.Sprint(v.ID))
 		locks := e.locksIn(ctx, v.ID)
-		if copiesOf(v) > 0 {
-			if err := c.ofShards(ctx, e, v).checkLost(ctx, e, v, &locks); err != nil {
-				return "", err
-			}
+		switch {
+		case c.damage.has(v.ID) && locks.mayExist():
+			err = checkDownServers(ctx, e, s, c.lost)
+		case lacksShards(v) && copiesOf(v) > 0:
+			err = c.ofShards(ctx, e, v).checkLost(ctx, e, v, &locks)
+		}
+		if err != nil {
+			return "", err
 		}
 		if buckets = append(buckets, locks.buckets...); locks.mayExist() {
 			c.locked = append(c.locked, v.ID)
@@ -146,7 +158,9 @@ func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
 	var failures []error
 	for i := range c.volumes {
 		var err error
-		if v := &c.volumes[i]; copiesOf(v) > 0 {
+		if v := &c.volumes[i]; c.damage.has(v.ID) {
+			err = giveUpDamaged(ctx, e, v)
+		} else if copiesOf(v) > 0 {
 			err = c.ofShards(ctx, e, v).Run(ctx, &quiet)
 		} else if err = c.forgetVolume(ctx, e, v.ID); err == nil {
 			fmt.Fprintf(e.Out, "Volume %d is given up.\n", v.ID)

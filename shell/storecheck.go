@@ -171,15 +171,13 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 			addFind(&r.Unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
 		}
 	}
-	badCopies := map[string]int{}
-	for _, p := range read.Problems {
-		if badCopies[p.FID]++; badCopies[p.FID] == len(read.Copies) {
-			addFind(&r.LostBlobs, p.FID)
-			r.mayBeBack = r.mayBeBack || len(lacksOf(v)) > 0
-		}
+	lost := lostIn(&read)
+	for _, fid := range lost {
+		addFind(&r.LostBlobs, fid)
+		r.mayBeBack = r.mayBeBack || len(lacksOf(v)) > 0
 	}
 	if read.Count > 0 {
-		r.damaged = r.damaged || len(read.Copies) > 1 || len(v.Shards()) > 0
+		r.damaged = r.damaged || read.Count > len(lost)*len(read.Copies) || len(v.Shards()) > 0
 		addFind(&r.Faults, fmt.Sprintf("Volume %d has %s, such as %s on %s.", v.ID, count(read.Count, "unreadable copy of a blob", "unreadable copies of blobs"),
 			read.Problems[0].FID, read.Problems[0].Server))
 	}
@@ -284,7 +282,7 @@ func (r *storeReport) write(w io.Writer) {
 		fmt.Fprintf(w, "And %d more. To list all: %s\n", more, r.style.Command("weed shell -c fs.verify"))
 	}
 	for _, fid := range r.LostBlobs {
-		if !slices.ContainsFunc(r.Lost, func(d filer.DanglingFile) bool { return d.FID == fid }) {
+		if !slices.ContainsFunc(r.Lost, func(d filer.DanglingFile) bool { return isSameBlob(d.FID, fid) }) {
 			fmt.Fprintln(w, "Lost: the blob", fid)
 		}
 	}
@@ -312,6 +310,9 @@ func (r *storeReport) verdictText() string {
 	case r.mayBeBack:
 		return "LOST: the data that is listed above can't be read, but a missing copy or shard may have it.\n" +
 			"Delete nothing yet. Bring back the missing disks or servers, and check again."
+	case len(r.LostBlobs) > 0:
+		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it.\n" +
+			"If an old disk with an intact copy comes back first, so does the data. To give up all of it, run: " + r.style.Command("weed disk giveup")
 	case r.Verdict == verdictLost:
 		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it."
 	case r.Verdict == verdictIncomplete:

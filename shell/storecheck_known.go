@@ -56,10 +56,7 @@ func (c *storeCheck) noteHarmlessDamage(v *client.Volume) {
 	if !c.knownDamage[v.ID] || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.LostEnd }) {
 		return
 	}
-	script := fmt.Sprint("volume.check -scrub ", v.ID)
-	if copiesOf(v) == 1 { // nothing can repair it, but a vacuum drops the deleted blob that has it
-		script = fmt.Sprintf("volume.vacuum -volumeId=%d -garbageThreshold=0; %s", v.ID, script)
-	}
+	script := fmt.Sprintf("volume.vacuum -volumeId=%d -garbageThreshold=0; volume.check -scrub %[1]d", v.ID)
 	addFind(&c.report.Faults, fmt.Sprintf("Volume %d has damage that no blob needs. To remove it: %s", v.ID,
 		c.report.style.Command("weed shell -c "+spelling.Quote(script))))
 }

@@ -59,6 +59,7 @@ const (
 	MirrorTrouble       Kind = "mirror_trouble"
 	NoFreeSlot          Kind = "no_free_slot"
 	DiskFills           Kind = "disk_fills"
+	DiskWorn            Kind = "disk_worn"
 	ScrubLate           Kind = "scrub_late"
 	MetadataOutgrown    Kind = "metadata_outgrown"
 	DiskUnused          Kind = "disk_unused"

@@ -32,7 +32,7 @@ func MachineMargin(masters *client.ClusterStatus, o *wire.Overview, volumes []cl
 		}
 		all = append(all, dataMargin(o, volumes))
 	}
-	all = append(all, masterMargin(masters, func(m *client.Member) string { return cmp.Or(m.Machine, MachineOf(m.Address)) }))
+	all = append(all, lessDamage(weakest(all), o), masterMargin(masters, func(m *client.Member) string { return cmp.Or(m.Machine, MachineOf(m.Address)) }))
 	return weakest(append(all, storeMargins(stores, "machine")...))
 }
 
@@ -41,8 +41,21 @@ func DiskMargin(masters *client.ClusterStatus, o *wire.Overview, stores []wire.S
 	if shared := OfSharedDevices(o); len(shared) > 0 {
 		return Margin{0, shared[0].What}
 	}
-	return weakest(append([]Margin{survivalMargin(o, o.Survival.Disks, "disk", func(s *wire.ServerOverview) string { return s.Address }),
+	return weakest(append([]Margin{lessDamage(survivalMargin(o, o.Survival.Disks, "disk", func(s *wire.ServerOverview) string { return s.Address }), o),
 		masterMargin(masters, func(m *client.Member) string { return m.Address })}, storeMargins(stores, "disk")...))
+}
+
+// lessDamage lowers the margin of the data by one for each disk with damage. The masters do not know which blobs that concerns, so it may
+// be the same blob each time.
+func lessDamage(m Margin, o *wire.Overview) Margin {
+	for i := range o.Servers {
+		for _, d := range o.Servers[i].Disks {
+			if d.Damaged > 0 && !d.IsBroken() && o.Servers[i].DownSince == 0 && m.Losses > 0 {
+				m = Margin{m.Losses - 1, "A copy of some data is damaged, and is not repaired yet."}
+			}
+		}
+	}
+	return m
 }
 
 func weakest(all []Margin) Margin {

@@ -64,6 +64,9 @@ func ofDownServer(s *wire.ServerOverview) Problem {
 	return New(kind, f).since(time.Unix(s.DownSince, 0))
 }
 
+// wornSectors is the number of bad sectors from which a disk should be replaced. A few are normal in the life of a large disk.
+const wornSectors = 10
+
 // warnAhead is how long before a disk is full that is a problem.
 const warnAhead = 30 * 24 * time.Hour
 
@@ -83,6 +86,9 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 	}
 	if d.Damaged > 0 {
 		note(DiskDamaged, Fields{"volumes": amount.Of(d.Damaged, "volume")})
+	}
+	if d.BadSectors >= wornSectors && d.Use == "" {
+		note(DiskWorn, Fields{"sectors": amount.Of(int(d.BadSectors), "bad sector"), "disk": spelling.Quote(d.Server) + " " + spelling.Quote(d.Dir)})
 	}
 	switch fullAt := time.Unix(d.FullAtSecond, 0).UTC(); {
 	case d.Stuck != "":

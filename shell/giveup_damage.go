@@ -1,0 +1,89 @@
+package shell
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
+)
+
+// lostToDamage is the part of disk.giveup for blobs that are damaged in every copy of their volume.
+type lostToDamage struct {
+	volumes []client.Volume
+	blobs   []string
+}
+
+// find reads the volumes with known damage.
+func (l *lostToDamage) find(ctx context.Context, e *Env, s *survey, volumes []client.Volume) error {
+	var check storeCheck
+	check.findKnownDamage(ctx, e, s)
+	for i := range volumes {
+		v := &volumes[i]
+		if !check.knownDamage[v.ID] || isLost(v) {
+			continue
+		}
+		fmt.Fprintf(e.Err, "Reading volume %d, which has damage.\n", v.ID)
+		read, err := e.Client.FsckVolume(ctx, v)
+		if err != nil {
+			return err
+		}
+		if lost := lostIn(&read); len(lost) > 0 {
+			l.volumes, l.blobs = append(l.volumes, *v), append(l.blobs, lost...)
+		}
+	}
+	return nil
+}
+
+// lostIn returns the blobs that no copy of a volume could read.
+func lostIn(read *client.VolumeFsck) (fids []string) {
+	badCopies := map[string]int{}
+	for _, p := range read.Problems {
+		if badCopies[p.FID]++; badCopies[p.FID] == len(read.Copies) {
+			fids = append(fids, p.FID)
+		}
+	}
+	return fids
+}
+
+// isSameBlob ignores the cookies, because the damage may be in the cookie.
+func isSameBlob(a, b string) bool {
+	first, err := blob.ParseFileID(a)
+	second, _ := blob.ParseFileID(b)
+	return err == nil && first.Volume == second.Volume && first.Key == second.Key
+}
+
+func giveUpDamaged(ctx context.Context, e *Env, v *client.Volume) error {
+	blobs, err := e.Client.GiveUpDamaged(ctx, v.Primary, v.ID)
+	if err == nil && blobs == 0 {
+		return fmt.Errorf("no blob of volume %d is certain to be lost: check its servers and disks, and run the command again", v.ID)
+	}
+	if blobs > 0 {
+		fmt.Fprintf(e.Out, "%s of volume %d deleted.\n", count(int(blobs), "lost blob"), v.ID)
+	}
+	return err
+}
+
+func (l *lostToDamage) has(id uint32) bool {
+	return slices.ContainsFunc(l.volumes, func(v client.Volume) bool { return v.ID == id })
+}
+
+// checkDownServers refuses to destroy locked versions that a stopped server may have intact, until the operator has declared that server lost.
+func checkDownServers(ctx context.Context, e *Env, s *survey, typed []string) error {
+	var down, lost []string
+	for _, name := range typed {
+		server, _ := e.findServer(ctx, name)
+		lost = append(lost, name, server)
+	}
+	for i := range s.overview.Servers {
+		if server := &s.overview.Servers[i]; server.Role == wire.RoleVolume && server.DownSince != 0 {
+			down = append(down, server.Address)
+		}
+	}
+	if !slices.ContainsFunc(down, func(server string) bool { return !slices.Contains(lost, server) }) {
+		return nil
+	}
+	return errMayComeBack(down)
+}
