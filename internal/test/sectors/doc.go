@@ -1,0 +1,3 @@
+// Package sectors has only tests. They give each kind of file of a volume a bad sector, at its start, middle and end, and then run all
+// that reads the file. The disks are in memory, and the servers run in the test's process.
+package sectors
