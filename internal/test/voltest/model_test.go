@@ -6,10 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"weed/internal/disk/vfs"
 	"weed/internal/test/seeded"
+	"weed/replication"
 )
 
 var (
@@ -103,16 +105,27 @@ func (h *history) life(s *site) error {
 				err = fmt.Errorf("key %d has %d bytes, %v instead of %d, %v", key, len(data), ok, len(before), there)
 			}
 		default:
-			err = s.join()
-			if err == nil {
-				err = s.compact()
-			}
+			err = compactInSync(s)
 		}
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// compactInSync compacts all copies. A copy refuses that while its lease has run out, as on a busy machine, and masters then ask again.
+func compactInSync(s *site) (result error) {
+	err := eventually(func() error {
+		if result = s.join(); result == nil {
+			result = s.compact()
+		}
+		if result != nil && strings.Contains(result.Error(), replication.ErrNotYet.Error()) {
+			return result
+		}
+		return nil
+	})
+	return cmp.Or(err, result)
 }
 
 // change repeats a request until it is answered. A server that is late on a busy machine is left out, and until it is back puts are
