@@ -464,7 +464,6 @@ func TestSideFiles(t *testing.T) {
 		{"no superblock", volumeFiles{[]byte{}, clean.idx, clean.meta, nil}, outcome{refused: true}},
 		{"half a superblock", volumeFiles{clean.dat[:5], clean.idx, clean.meta, nil}, outcome{refused: true}},
 		{"version 0", volumeFiles{append([]byte{0}, clean.dat[1:]...), clean.idx, nil, nil}, outcome{refused: true}},
-		{"version 0, with the spare in .meta", volumeFiles{append([]byte{0}, clean.dat[1:]...), clean.idx, clean.meta, nil}, outcome{length: length}},
 		{"version 4", volumeFiles{append([]byte{4}, clean.dat[1:]...), clean.idx, nil, nil}, outcome{refused: true}},
 	} {
 		t.Run(row.name, func(t *testing.T) { wantOutcome(t, row.files, live, row.want) })

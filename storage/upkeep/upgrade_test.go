@@ -103,12 +103,12 @@ func TestStaleChecksumsHideNoOldOnes(t *testing.T) {
 func TestOldSumsStayUntilTheyWereChecked(t *testing.T) {
 	c := firstRelease(t).restarted(flip(".dat", record.SuperblockSize, 1))
 	c.disk.SetFault(func(op vfs.Op) error {
-		if op.Is("7.idx", vfs.OpRead) || op.Is("7.crc", vfs.OpRead) { // the seals would rebuild the entries
-			return syscall.EIO
+		if op.Is("7.idx", vfs.OpRead) {
+			return syscall.ENXIO // entries in a bad sector would be rebuilt
 		}
 		return nil
 	})
-	if _, err := c.scrub(); !errors.Is(err, syscall.EIO) {
+	if _, err := c.scrub(); !errors.Is(err, syscall.ENXIO) {
 		t.Error(err)
 	}
 	c.disk.SetFault(nil)

@@ -62,7 +62,7 @@ var ErrBeyond = errors.New("these bytes are not all committed here")
 var ErrLostEnd = errors.New("the log has lost its end here, and is not copied: volume.list shows what to do")
 
 // ErrUnlinked keeps a check from calling a volume intact that would be gone after a restart.
-var ErrUnlinked = errors.New("the volume's .dat file was deleted, and its blobs last only until the server stops: run weed backup now, and do not restart before")
+var ErrUnlinked = errors.New("the volume's .dat file was deleted, and the server is writing it again: do not restart the server before a deep check passes")
 
 // unsureText is for readers of a copy that can't tell whether it has all that was acknowledged.
 const unsureText = "this copy of the volume is disconnected from the other copies, or is catching up: try again or ask a master for another copy"
