@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"weed/internal/wire"
 	"weed/storage"
@@ -70,7 +71,7 @@ func TestNeedles(t *testing.T) {
 // An open file can be read after its deletion, so a check would call the volume intact until the next restart.
 func TestCheckNoticesADeletedLog(t *testing.T) {
 	dir := t.TempDir()
-	n := start(t, func(c *Config) { c.Dirs = []storage.Directory{{Path: dir, MaxVolumes: 7}} })
+	n := start(t, func(c *Config) { c.Dirs, c.Pulse = []storage.Directory{{Path: dir, MaxVolumes: 7}}, time.Hour }) // no repair comes first
 	n.put("/3,01637037d6", "first")
 	if err := os.Remove(filepath.Join(dir, "3.dat")); err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ import (
 	"weed/volume"
 )
 
-const pulse = 300 * time.Millisecond
+const pulse = 500 * time.Millisecond
 
 // cluster is a master and volume servers in this process.
 type cluster struct {
@@ -64,6 +64,9 @@ func newCluster(t *testing.T, servers int) (*cluster, []*server) {
 }
 
 func (c *cluster) log(server string) *slog.Logger {
+	if !testing.Verbose() {
+		return nil
+	}
 	return slog.New(slog.NewTextHandler(c.Output(), nil)).With("on", server)
 }
 
@@ -176,24 +179,31 @@ func (c *cluster) wantStatus(s *server, method, path string, want int) error {
 	return nil
 }
 
-// lostOn reads all blobs of a copy, and returns those that give an error. Wrong bytes and a blob that has come back end the test at once.
+// lostOn is readAll, once the copy serves.
 func (c *cluster) lostOn(s *server, id uint32) (lost []blob.Key) {
 	c.Helper()
+	c.eventually("a copy", func() (err error) {
+		lost, err = c.readAll(s, id)
+		return err
+	})
+	return lost
+}
+
+// readAll reads all blobs of a copy, and returns those that are damaged. Wrong bytes and a blob that has come back end the test at once.
+func (c *cluster) readAll(s *server, id uint32) (lost []blob.Key, err error) {
+	c.Helper()
 	for key, data := range c.want[id] {
-		c.eventually(fidOf(id, key)+" on "+s.address, func() error {
-			switch status, body := c.ask(s, "GET", "/"+fidOf(id, key)); {
-			case status == 200 && (data == nil || !bytes.Equal(body, data)):
-				c.Fatalf("%s has %d bytes, want %d", fidOf(id, key), len(body), len(data))
-			case status == 500 && data != nil:
-				lost = append(lost, key)
-			case status != 200 && (status != 404 || data != nil):
-				return fmt.Errorf("%d %s", status, body)
-			}
-			return nil
-		})
+		switch status, body := c.ask(s, "GET", "/"+fidOf(id, key)); {
+		case status == 200 && (data == nil || !bytes.Equal(body, data)):
+			c.Fatalf("%s has %d bytes, want %d", fidOf(id, key), len(body), len(data))
+		case status == 500 && data != nil:
+			lost = append(lost, key)
+		case status != 200 && (status != 404 || data != nil):
+			return nil, fmt.Errorf("%s on %s: %d %s", fidOf(id, key), s.address, status, body)
+		}
 	}
 	slices.Sort(lost)
-	return lost
+	return lost, nil
 }
 
 // awaitMembers waits until these servers are the members of all volumes, and have written their index files.
@@ -219,11 +229,11 @@ func (c *cluster) shell(script string) (string, error) {
 	return out.String(), err
 }
 
-// awaitOutput repeats a command until it prints a text.
-func (c *cluster) awaitOutput(script, text string) {
+// awaitOutput repeats a command until it prints all texts.
+func (c *cluster) awaitOutput(script string, texts ...string) {
 	c.Helper()
 	c.eventually(script, func() error {
-		if out, err := c.shell(script); !strings.Contains(out, text) {
+		if out, err := c.shell(script); slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(out, text) }) {
 			return fmt.Errorf("%s%w", out, err)
 		}
 		return nil
@@ -257,19 +267,26 @@ func (c *cluster) awaitScrubbed(servers ...*server) {
 	})
 }
 
-// awaitWhole waits until these servers have all blobs, in equal copies.
-func (c *cluster) awaitWhole(servers ...*server) {
+// awaitWhole waits until each volume has two equal copies with all blobs.
+func (c *cluster) awaitWhole() {
 	c.Helper()
-	c.awaitMembers(servers...)
 	for id := range c.want {
-		for _, s := range servers {
-			c.eventually("all blobs", func() error {
-				if lost := c.lostOn(s, id); len(lost) > 0 {
-					return fmt.Errorf("volume %d on %s lacks the keys %v", id, s.address, lost)
+		c.eventually("all blobs", func() error {
+			volumes, err := c.client.VolumesOf(c.Context(), id)
+			if err != nil {
+				return err
+			}
+			members := slices.DeleteFunc(volumes[0].Copies, func(at client.VolumeCopy) bool { return at.Stray })
+			if len(members) != 2 {
+				return fmt.Errorf("volume %d is on %v", id, members)
+			}
+			for _, at := range members {
+				if lost, err := c.readAll(&server{address: at.Server}, id); err != nil || len(lost) > 0 {
+					return fmt.Errorf("volume %d on %s lacks the keys %v, %w", id, at.Server, lost, err)
 				}
-				return nil
-			})
-		}
+			}
+			return nil
+		})
 		c.awaitOutput(fmt.Sprint("volume.check -json ", id), `"identical":true`)
 	}
 }

@@ -60,7 +60,7 @@ func TestOtherCopyRepairsEveryFile(t *testing.T) {
 				}
 				return nil
 			})
-			c.awaitWhole(s...)
+			c.awaitWhole()
 			c.awaitOutput("status", "It is likely to fail")
 			s[0].stop()
 			c.start(s[0])
@@ -79,7 +79,7 @@ func TestAppendToABadPage(t *testing.T) {
 		fault{".dat", 1, []faultKind{heals, stays}[i/2]}.strike(t, s[i%2].disk, baseOf(id))
 		c.write(id, write{99, content(99, 100)})
 	}
-	c.awaitWhole(s...)
+	c.awaitWhole()
 	must(t, errors.Join(badPagesOn(s[0]), badPagesOn(s[1])))
 }
 
@@ -93,7 +93,7 @@ func TestCopiesAreDamagedInDifferentPlacesOfOneBlob(t *testing.T) {
 		fault{".dat", 0.5, kinds[1]}.strike(t, s[1].disk, baseOf(ids[i]))
 	}
 	c.awaitScrubbed(s...)
-	c.awaitWhole(s...)
+	c.awaitWhole()
 }
 
 // damageLastCopies stops one of two servers, and damages the other's copies. It returns when a new server has replaced the first.
@@ -125,7 +125,7 @@ func TestLostBlobsComeBackWithTheOldDisk(t *testing.T) {
 		c.awaitMembers(members...)
 	}
 	c.start(dead)
-	c.awaitWhole(members...)
+	c.awaitWhole()
 }
 
 func TestLostBlobsCanBeDeleted(t *testing.T) {
@@ -138,20 +138,21 @@ func TestLostBlobsCanBeDeleted(t *testing.T) {
 			c.write(id, write{key, nil})
 		}
 	}
-	c.awaitWhole(members...)
+	c.awaitWhole()
 	must(t, badPagesOn(members[0]))
 }
 
 func TestLostBlobsAreNamedAndGivenUp(t *testing.T) {
-	c, _, members, lost := damageLastCopies(t)
+	c, _, _, lost := damageLastCopies(t)
+	var names []string
 	for id, keys := range lost {
 		for _, key := range keys {
-			c.awaitOutput("check", fmt.Sprintf("Lost: the blob %d,%02x", id, uint64(key)))
-			c.want[id][key] = nil
+			names, c.want[id][key] = append(names, fmt.Sprintf("Lost: the blob %d,%02x", id, uint64(key))), nil
 		}
 	}
+	c.awaitOutput("check", names...)
 	c.awaitOutput("disk.giveup -yes", "there is nothing to give up")
-	c.awaitWhole(members...)
+	c.awaitWhole()
 }
 
 // The move deletes the follower's copy, which alone has the blob.
@@ -169,7 +170,7 @@ func TestMoveDoesNotReplaceTheOnlyIntactRecord(t *testing.T) {
 		_, err := c.shell(fmt.Sprint("volume.move -volumeId=", id, " -from=", s[1].address, " -to=", to.address))
 		return err
 	})
-	c.awaitWhole(s[0], to)
+	c.awaitWhole()
 }
 
 func TestSlowSectorIsReadOnce(t *testing.T) {
@@ -190,7 +191,7 @@ func TestSlowSectorIsReadOnce(t *testing.T) {
 		t.Errorf("the other copy lacks the keys %v", lost)
 	}
 	c.eventually("the repair", func() error { return badPagesOn(s[0]) })
-	if c.awaitWhole(s...); s[0].disk.SectorFailures() != 1 {
+	if c.awaitWhole(); s[0].disk.SectorFailures() != 1 {
 		t.Errorf("the sector was read %d times", s[0].disk.SectorFailures())
 	}
 }
