@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"weed/internal/disk"
 	"weed/internal/test/loopdisk"
 )
 
@@ -31,4 +32,12 @@ func TestFilesWithBadSectorsAreWrittenAgain(t *testing.T) {
 			t.Errorf("%s: the disk is %+v: %v", name, s.Status(0), err)
 		}
 	}
+
+	// A look that waits too long for the sector is given up. The next look must not meet that sector again.
+	s, path := survey(t, paths...), filepath.Join(paths[0], FileName)
+	must(t, drive.Break(loopdisk.BadSector{Path: path}))
+	s.places[0].err = disk.ErrHung
+	s.survey()
+	_, err = os.ReadFile(path)
+	must(t, err)
 }

@@ -140,7 +140,13 @@ func onEach[T any](places []*place, within time.Duration, hung T, do func(*place
 }
 
 func (s *Set) survey() {
-	s.found = onEach(s.places, patience, finding{Finding: roster.Finding{Err: disk.ErrHung}}, func(p *place) finding { return look(p.path, s.cfg.SameDevice) })
+	hung := slices.DeleteFunc(slices.Clone(s.places), func(p *place) bool { return p.disk == "" || !errors.Is(p.err, disk.ErrHung) })
+	s.found = onEach(s.places, patience, finding{Finding: roster.Finding{Err: disk.ErrHung}}, func(p *place) finding {
+		if slices.Contains(hung, p) { // the last look may only have waited for a bad sector
+			roster.EmptyUnreadable(vfs.OS, p.path, FileName, SecretName)
+		}
+		return look(p.path, s.cfg.SameDevice)
+	})
 	for i, p := range s.places {
 		s.found[i].Path, s.found[i].fast = p.path, p.fast
 	}

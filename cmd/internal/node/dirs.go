@@ -25,6 +25,7 @@ func checkDirs(flags *pflag.FlagSet, skipped ...string) error {
 	var errs []error
 	flags.VisitAll(func(f *pflag.Flag) {
 		paths := []string{f.Value.String()}
+		isOnlyDisk := false
 		switch f.Name {
 		case "mdir":
 		case "master.mdir", "filer.dir":
@@ -34,6 +35,7 @@ func checkDirs(flags *pflag.FlagSet, skipped ...string) error {
 		case "dir":
 			if flags.Lookup("max") != nil || flags.Lookup("volume.max") != nil { // of volumes
 				paths = cli.SplitList(paths[0])
+				isOnlyDisk = len(paths) == 1
 			}
 		default:
 			return
@@ -48,6 +50,9 @@ func checkDirs(flags *pflag.FlagSet, skipped ...string) error {
 		for _, path := range paths {
 			if slices.ContainsFunc(skipped, func(dir string) bool { return roster.Within(path, dir) }) {
 				continue
+			}
+			if isOnlyDisk { // no other disk is kept waiting
+				roster.EmptyUnreadable(vfs.OS, path)
 			}
 			err := checkDir(path)
 			if f.Name == "dir" && flags.Lookup("max") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {

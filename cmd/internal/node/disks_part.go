@@ -14,6 +14,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/supervisor"
+	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/group"
 	opsgateway "weed/internal/ops/gateway"
@@ -53,6 +54,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 		return p.runSeat(cmd.Context(), &me, parent, logger)
 	}
 	v, path := p.volumeAt(me.Ordinal, me.Seats), paths[me.Ordinal]
+	roster.EmptyUnreadable(vfs.OS, path)
 	v.FS = view.FS{FS: diskset.OwnDisk{FS: vfs.OS, Path: path, ID: me.Disk}, Dirs: []string{path}}
 	v.Disk, v.Machine, v.Machines, v.SharedDevice = true, me.Machine, len(p.master.Peers), me.SharedDevice
 	return p.run(cmd.Context(), logger, &servers{volume: &v})

@@ -29,5 +29,10 @@ func TestLookAtBadSectors(t *testing.T) {
 		if f := Look(fsys, "/"); (f.Err != nil) != c.failed || f.Server != c.server || f.File != nil || !f.Used {
 			t.Errorf("%v: %+v", c.bad, f)
 		}
+		EmptyUnreadable(fsys, "/")
+		before := fsys.SectorFailures()
+		if f := Look(fsys, "/"); (fsys.SectorFailures() > before) != c.failed || f.Server != c.server || !f.Used {
+			t.Errorf("%v after EmptyUnreadable: %+v, with %d failed reads", c.bad, f, fsys.SectorFailures()-before)
+		}
 	}
 }
