@@ -47,13 +47,13 @@ func surveyBolt(path string, known uint64) (*survey, error) {
 	if info, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 {
 		return s, nil
 	}
-	file, err := os.Open(path)
+	file, err := vfs.OS.OpenFile(path, os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}
-	defer file.Close() //nolint:errcheck // it is only read
+	defer file.Close()
 	if err := badsector.CheckMetaPages(file); err != nil {
-		if !badsector.TryReadLock(file) {
+		if badsector.HasWriter(path) {
 			return nil, ErrInUse
 		}
 		return nil, fmt.Errorf("%w: %s: %w", ErrDamaged, logName, err)
@@ -65,7 +65,7 @@ func surveyBolt(path string, known uint64) (*survey, error) {
 	} else if err == nil {
 		defer lock.Close() //nolint:errcheck // it is only read
 	}
-	buckets, err := boltwalk.Walk(badsector.Exact(file), s.note)
+	buckets, err := boltwalk.Walk(file, s.note)
 	if err == nil && len(buckets) > 0 && !slices.Equal(buckets, []string{"conf", "logs"}) {
 		err = fmt.Errorf("%w: it has the buckets %.20q", boltwalk.ErrDamaged, buckets)
 	}

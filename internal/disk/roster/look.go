@@ -18,7 +18,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"weed/internal/disk"
@@ -108,7 +107,7 @@ func read[T any](fsys vfs.FS, name string, into *T) error {
 	}
 	defer f.Close()
 	text, err := io.ReadAll(io.NewSectionReader(f, 0, maxFileBytes))
-	if errors.Is(err, syscall.EIO) {
+	if vfs.IsUnreadable(err) {
 		return sectorError{err}
 	}
 	var decoded T

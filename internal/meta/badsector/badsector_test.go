@@ -12,13 +12,13 @@ import (
 )
 
 func TestReadAround(t *testing.T) {
-	const size = 3*pageBytes + 100
-	for _, pages := range []Pages{nil, {0}, {pageBytes, 2 * pageBytes}, {3 * pageBytes}} {
+	const size = 3*vfs.PageBytes + 100
+	for _, pages := range []Pages{nil, {0}, {vfs.PageBytes, 2 * vfs.PageBytes}, {3 * vfs.PageBytes}} {
 		disk, want := vfs.NewMem(), bytes.Repeat([]byte{7}, size)
 		err := vfs.Replace(disk, "/file", 0o600, want)
 		for _, page := range pages {
 			err = errors.Join(err, disk.Spoil("/file", page+50, vfs.BadSector{}))
-			clear(want[page:min(page+pageBytes, size)])
+			clear(want[page:min(page+vfs.PageBytes, size)])
 		}
 		file, openErr := disk.OpenFile("/file", os.O_RDONLY, 0)
 		if err := errors.Join(err, openErr); err != nil {

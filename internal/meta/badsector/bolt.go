@@ -28,8 +28,12 @@ func CheckMetaPages(file io.ReaderAt) error {
 	return nil
 }
 
-// TryReadLock takes the lock that bbolt takes for reading, for a file that bbolt can't open. It returns false if a writer has the
-// file. Closing the file releases the lock.
-func TryReadLock(file *os.File) bool {
-	return !errors.Is(syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK)
+// HasWriter reports whether a process holds bbolt's lock for writing. It is for a file that bbolt can't open any more.
+func HasWriter(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close() //nolint:errcheck // it is only locked
+	return errors.Is(syscall.Flock(int(file.Fd()), syscall.LOCK_SH|syscall.LOCK_NB), syscall.EWOULDBLOCK)
 }

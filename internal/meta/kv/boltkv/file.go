@@ -13,6 +13,7 @@ import (
 	boltErrors "go.etcd.io/bbolt/errors"
 
 	"weed/filer/store"
+	"weed/internal/disk/vfs"
 	"weed/internal/meta/badsector"
 )
 
@@ -28,6 +29,7 @@ type file struct {
 	*bbolt.DB
 	path      string
 	raw       *os.File // the descriptor that bbolt uses
+	unmapped  vfs.File // for reads by system calls, which then fail only at the bad page itself
 	mapping   mapping
 	pageBytes uint64
 	legacy    bool // the file's format has no checksums
@@ -72,11 +74,13 @@ func openBoltOr(path string, opts bbolt.Options, instead func(*file) (*os.File, 
 	f := &file{path: path, checking: make(chan struct{}, 1)}
 	opts.Timeout = lockWait
 	opts.OpenFile = func(name string, flag int, perm os.FileMode) (_ *os.File, err error) {
-		f.raw, err = os.OpenFile(name, flag, perm)
+		if f.raw, err = os.OpenFile(name, flag, perm); err == nil {
+			f.unmapped, err = vfs.OS.OpenFile(name, os.O_RDONLY, 0)
+		}
 		switch {
 		case err != nil || f.checkMetaPages() == nil:
 			return f.raw, err
-		case !badsector.TryReadLock(f.raw):
+		case badsector.HasWriter(name):
 			return nil, boltErrors.ErrTimeout
 		}
 		return instead(f)
@@ -85,8 +89,8 @@ func openBoltOr(path string, opts bbolt.Options, instead func(*file) (*os.File, 
 		f.DB, err = bbolt.Open(path, 0o640, &opts)
 		return err
 	})
-	if err != nil {
-		_ = f.raw.Close() // bbolt has closed it, unless it has panicked or never got it
+	if err != nil && f.unmapped != nil {
+		_, _ = f.unmapped.Close(), f.raw.Close() // bbolt has closed raw, unless it has panicked or never got it
 	}
 	switch {
 	case errors.Is(err, boltErrors.ErrTimeout):
@@ -244,7 +248,10 @@ func (f *file) Update(do func(*bbolt.Tx) error) error {
 }
 
 // Close waits for all snapshots, and closes the file.
-func (f *file) Close() error { return errors.Join(f.write(f.DB.Close), f.mapping.close()) }
+func (f *file) Close() error {
+	defer f.unmapped.Close()
+	return errors.Join(f.write(f.DB.Close), f.mapping.close())
+}
 
 // write keeps no idle snapshot while do runs: bbolt waits for all transactions before it maps a longer file, or closes it.
 func (f *file) write(do func() error) error {

@@ -64,7 +64,7 @@ func Salvage(ctx context.Context, dir, to string, report func(damage string)) (_
 
 // copyMetaPages returns a temporary file with the meta pages, and with zeros for a bad sector. bbolt then uses the other page.
 func copyMetaPages(f *file) (*os.File, error) {
-	pages, _, err := badsector.ReadAround(f.raw, 2*int64(os.Getpagesize()))
+	pages, _, err := badsector.ReadAround(f.unmapped, 2*int64(os.Getpagesize()))
 	if err != nil {
 		return nil, err
 	}

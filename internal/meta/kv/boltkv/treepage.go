@@ -92,7 +92,7 @@ func (f *pageFile) bytes(id, n uint64) ([]byte, error) {
 		}
 	}
 	data := make([]byte, n*f.size)
-	switch read, err := badsector.Exact(f.db.raw).ReadAt(data, int64(id*f.size)); {
+	switch read, err := f.db.unmapped.ReadAt(data, int64(id*f.size)); {
 	case errors.Is(err, io.EOF):
 		return nil, f.damaged(id, "is beyond the end of the file")
 	case badsector.In(f.db.raw, err):

@@ -1,9 +1,7 @@
 package badsector
 
 import (
-	"io"
 	"runtime"
-	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -22,22 +20,4 @@ func withoutPreemption(do func()) {
 		defer unix.PthreadSigmask(unix.SIG_SETMASK, &before, nil) //nolint:errcheck // the same call has just worked
 	}
 	do()
-}
-
-// maxFolioBytes is the most that Linux caches as one unit.
-const maxFolioBytes = 2 << 20
-
-// readSinglePages has Linux drop what it has read ahead around an offset, and cache the file page by page from now on.
-// It reports whether another read may get further.
-func readSinglePages(file io.ReaderAt, offset int64) bool {
-	system, ok := file.(syscall.Conn)
-	if !ok {
-		return false
-	}
-	conn, err := system.SyscallConn()
-	return err == nil && conn.Control(func(fd uintptr) {
-		// Both are only advice.
-		_ = unix.Fadvise(int(fd), 0, 0, unix.FADV_RANDOM)
-		_ = unix.Fadvise(int(fd), offset-offset%maxFolioBytes, maxFolioBytes, unix.FADV_DONTNEED)
-	}) == nil
 }
