@@ -44,7 +44,8 @@ type file struct {
 	scrub     scrub
 	// A bad sector may take seconds to fail, so it is not read again.
 	badMeta  atomic.Pointer[error]
-	badPages sync.Map // has the ids as keys
+	badPages sync.Map    // has the ids as keys
+	mayFault atomic.Bool // a page of the mapping is known to be unreadable
 
 	mu      sync.Mutex
 	idle    []*snapshot
@@ -146,6 +147,9 @@ func errorIn(p *atomic.Pointer[error]) error {
 // guard runs do, which reads the file's mapping or parses its values. Damage makes such code panic or fault.
 func (f *file) guard(do func() error) (err error) {
 	if reason := badsector.Guard(func() { err = do() }); reason != nil {
+		if _, isFault := reason.(interface{ Addr() uintptr }); isFault {
+			f.mayFault.Store(true)
+		}
 		return f.damaged(fmt.Sprintf("a page or a row can't be read (%v)", reason))
 	}
 	return err

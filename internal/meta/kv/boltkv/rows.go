@@ -69,7 +69,7 @@ func (s *snapshot) walk(t kv.Table, pages pageFile) *rowCursor {
 // take is like walk, but reuses a cursor that was returned with put.
 func (s *snapshot) take(t kv.Table) *rowCursor {
 	c := s.spare[t]
-	if s.spare[t] = nil; c != nil && s.db.knownDamage() == nil { // a fault may have left the cursor on a page that can't be read
+	if s.spare[t] = nil; c != nil && !s.db.mayFault.Load() { // a fault may have left the cursor on a page that can't be read
 		return c
 	}
 	pages := s.pages

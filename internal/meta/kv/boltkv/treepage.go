@@ -82,8 +82,8 @@ func (f *pageFile) bytes(id, n uint64) ([]byte, error) {
 	if id >= f.count || n > f.count-id {
 		return nil, f.damaged(id, "is referred to, but does not exist")
 	}
-	// A page fault at a bad sector holds up the whole process, and a system call does not. So a damaged file is not read through the mapping.
-	if start, end := id*f.size, (id+n)*f.size; f.mapped != nil && f.db.knownDamage() == nil {
+	// A page fault at a bad sector holds up the whole process, and a system call does not.
+	if start, end := id*f.size, (id+n)*f.size; f.mapped != nil && !f.db.mayFault.Load() {
 		return f.mapped[start:end:end], nil
 	}
 	for page := id; page < id+n; page++ {
@@ -98,6 +98,7 @@ func (f *pageFile) bytes(id, n uint64) ([]byte, error) {
 	case badsector.In(f.db.raw, err):
 		page := id + uint64(read)/f.size
 		f.db.badPages.Store(page, nil)
+		f.db.mayFault.Store(true)
 		return nil, f.damaged(page, unreadable)
 	case err != nil:
 		return nil, err
