@@ -244,7 +244,7 @@ func (l *Log) rewriteLastPage() error {
 		}
 	}
 	if err == nil {
-		_, err = c.dat.WriteAt(page, at)
+		err = vfs.WritePages(c.dat, page, at)
 		l.dirty.Store(true)
 	}
 	if err = errors.Join(err, l.Sync()); err != nil {

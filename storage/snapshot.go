@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 )
@@ -43,7 +44,7 @@ func (l *Log) Patch(of *Snapshot, b []byte, at int64) error {
 	if err := of.Stale(); err != nil {
 		return err
 	}
-	_, err := of.Dat.WriteAt(b, at)
+	err := vfs.WritePages(of.Dat, b, at)
 	l.dirty.Store(true)
 	return err
 }

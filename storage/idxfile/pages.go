@@ -64,8 +64,7 @@ func (w *Writer) restorePage(row int64) error {
 		return rows.Err
 	}
 	w.Dirty = true
-	_, err := w.Idx.WriteAt(page, first*EntrySize)
-	return err
+	return vfs.WritePages(w.Idx, page, first*EntrySize)
 }
 
 // writeSeals writes rows of `.crc`. The other rows of a bad page become unknown, until a scrub computes them again.
@@ -82,6 +81,5 @@ func writeSeals(f vfs.File, seals []byte, at int64) error {
 	pages := make([]byte, max(end, min(vfs.PageOf(end-1)+vfs.PageBytes, size))-from)
 	_, _, _ = vfs.ReadAround(f, pages, from)
 	copy(pages[at-from:], seals)
-	_, err = f.WriteAt(pages, from)
-	return err
+	return vfs.WritePages(f, pages, from)
 }

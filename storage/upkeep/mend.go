@@ -212,7 +212,11 @@ func (m *mending) writePage(part []byte, at int64) error {
 			return err
 		}
 	}
-	return m.write(page, first)
+	err := m.write(page, first)
+	if vfs.IsUnreadable(err) { // the file system may have larger blocks
+		return errors.Join(ErrNotKept, err)
+	}
+	return err
 }
 
 // write changes bytes of the log that the offset is meant for, not of one that was replaced or cut meanwhile.

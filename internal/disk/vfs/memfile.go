@@ -149,8 +149,8 @@ func (f *memFile) WriteAt(b []byte, offset int64) (int, error) {
 		}
 	}
 	end := offset + int64(fits)
-	inPart := func(page, pageEnd int64) bool {
-		return max(page, offset) < min(page+pageSize, end) && (offset > page || end < pageEnd)
+	inPart := func(page, _ int64) bool {
+		return max(page, offset) < min(page+pageSize, end) && (offset > page || end < page+pageSize)
 	}
 	if bad, met := f.meetSector(inPart); met {
 		fits, cause = int(max(bad-offset, 0)), syscall.EIO

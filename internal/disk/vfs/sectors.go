@@ -11,7 +11,7 @@ import (
 //
 //   - A read returns the bytes before the sector's page, and EIO.
 //   - A write of a part of the page fails, because the system has to read the page first. So does a truncation within the page.
-//   - A write of the whole page heals the sector. The last page of a file counts as whole up to the file's end.
+//   - A write of the whole page heals the sector. As on XFS, that holds for the last page of a file, too: see WritePages.
 type BadSector struct {
 	Delay time.Duration // before each failure
 	Stays bool          // a write succeeds, and does not heal the sector

@@ -19,7 +19,7 @@ func TestBadSectorHealsOnlyByAWholePage(t *testing.T) {
 		"the end of the page":     {bad: pageSize, at: pageSize + 1, length: pageSize, want: syscall.EIO, left: 1},
 		"the whole page":          {bad: pageSize, at: 7, length: 2 * pageSize},
 		"another page":            {bad: pageSize, length: pageSize, left: 1},
-		"the last page":           {bad: 2 * pageSize, at: 2 * pageSize, length: 100},
+		"the last page":           {bad: 2 * pageSize, at: 2 * pageSize, length: 100, want: syscall.EIO, left: 1},
 		"an append":               {bad: 2 * pageSize, at: size, length: pageSize, want: syscall.EIO, left: 1},
 		"a sector that stays bad": {bad: pageSize, at: pageSize, length: pageSize, stays: true, left: 1},
 	} {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"slices"
 	"syscall"
 )
 
@@ -44,6 +45,20 @@ func ReadAround(f io.ReaderAt, p []byte, offset int64) (n int, bad []int64, err 
 		}
 	}
 	return n, bad, err
+}
+
+// WritePages is WriteAt that also heals the last page of a file. XFS reads that page first, even for a write that covers all its bytes. So the
+// page is filled with zeros, which are then truncated. A crash in between leaves those zeros.
+func WritePages(f File, p []byte, offset int64) error {
+	end := offset + int64(len(p))
+	if size, err := f.Size(); err != nil || end < size || end%PageBytes == 0 || PageOf(end) < offset {
+		_, err := f.WriteAt(p, offset)
+		return err
+	}
+	if _, err := f.WriteAt(slices.Concat(p, make([]byte, PageBytes-end%PageBytes)), offset); err != nil {
+		return err
+	}
+	return f.Truncate(end)
 }
 
 // IsBadPage reports whether the page with an offset is unreadable.
