@@ -26,7 +26,7 @@ func List(v *storage.Volume, each func(Record) error, lost func(storage.Damage) 
 	}
 	s := record.NewScanner(log.Dat, log.Super.Version, length)
 	w := record.Walker{Scanner: s, Lost: lost, Reached: reached, Each: func(r record.Record, good bool) error {
-		if !good {
+		if !good || r.Marked {
 			return nil
 		}
 		offset, live := v.OffsetOf(r.Key)

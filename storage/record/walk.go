@@ -19,7 +19,8 @@ type Damage struct {
 // Walker goes through a whole log, damaged or not.
 type Walker struct {
 	Scanner *Scanner
-	// Each gets each record in order; good is false for one that is damaged and of known length.
+	// Each gets each record in order; good is false for one that is damaged and of known length. A Marked
+	// record counts as good, because an index has to list it, but it has no Needle.
 	Each func(r Record, good bool) error
 	// Lost gets each stretch in which there is no valid record.
 	Lost func(d Damage) error

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"syscall"
 	"testing"
@@ -182,8 +183,27 @@ func (x *trial) replicate() {
 	if x.wantBlobs(v); v.ReadOnly() != 0 || len(x.mayFail) > 0 && !v.HasMarks() {
 		x.Errorf("the new copy is read-only: %q; has marks: %v", v.ReadOnly(), v.HasMarks())
 	}
+	x.export(v)
 	if x.scrub(v); v.HasMarks() {
 		x.Error("a repaired copy still keeps earlier releases out")
+	}
+}
+
+// export fails unless the tools list each intact blob once, and no other blob.
+func (x *trial) export(v *storage.Volume) {
+	left := maps.Clone(x.want)
+	maps.DeleteFunc(left, func(key blob.Key, data []byte) bool { return data == nil || x.mayFail[key] })
+	must(x.T, offline.List(v, func(r offline.Record) error {
+		if !r.Deleted {
+			if data, ok := left[r.Key]; !ok || !bytes.Equal(r.Data, data) {
+				return fmt.Errorf("key %d is listed with %d bytes", r.Key, len(r.Data))
+			}
+			delete(left, r.Key)
+		}
+		return nil
+	}, func(storage.Damage) error { return nil }, func(int64) error { return nil }))
+	if len(left) > 0 {
+		x.Errorf("%d blobs are not listed", len(left))
 	}
 }
 
@@ -224,6 +244,7 @@ var readers = map[string]func(*trial){
 		}
 	},
 	"a new copy":   (*trial).replicate,
+	"an export":    func(x *trial) { x.export(x.v) },
 	"a move":       func(x *trial) { x.move(1) },
 	"new files":    func(x *trial) { x.move(0) },
 	"a compaction": (*trial).compact,
