@@ -64,6 +64,9 @@ func (w *Watch) Enter(k Kind) error {
 // End notes that a call has returned with err.
 func (w *Watch) End(k Kind, err error) {
 	w.lanes[k].leave(oneReturned)
+	if w.lanes[k].hung.Load() { // not at the next tick, or the caller that has waited for a slow sector could not go on
+		w.lanes[k].hung.Store(false)
+	}
 	switch {
 	case err == nil:
 		if k == Sync {

@@ -196,7 +196,8 @@ func (d *dataFile) ReadAt(p []byte, offset int64) (int, error) {
 }
 
 func (d *dataFile) WriteAt(p []byte, offset int64) (int, error) {
-	if offset%vfs.PageBytes != 0 && d.bad.spared(offset, 1) == 0 { // the system would read the page first
+	isReadFirst := func(edge int64) bool { return edge%vfs.PageBytes != 0 && d.bad.spared(edge, 1) == 0 }
+	if isReadFirst(offset) || isReadFirst(offset+int64(len(p))) {
 		return 0, &fs.PathError{Op: "write", Path: d.Name(), Err: errKnownBad}
 	}
 	if err := d.watch.Enter(Write); err != nil {
