@@ -17,7 +17,7 @@ var giveUpCommands = []Spec{{
 	Name: "disk.giveup", Short: "After a loss, name the data that can't be read, and give it up.",
 	Long: "Use it only if the missing disks or servers are gone for ever. It lists the files and objects, and asks before it changes anything.\n" +
 		"Then it gives up the failed disks, the volumes without a copy, and the blobs with too few shards or with damage in every copy.\n" +
-		"The names stay, and their reads fail, until you upload them again, restore them or delete them.",
+		"The names stay, and their reads fail, until you upload them again or delete them.",
 	Example: "disk.giveup", New: func() Command { return new(giveUp) },
 }}
 
@@ -173,7 +173,7 @@ func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
 		return fmt.Errorf("%d of %s not given up: %w", len(failures), count(len(c.volumes), "volume was", "volumes were"), failures[0])
 	}
 	recountLostFiles(ctx, e)
-	_, err := fmt.Fprintln(e.Out, "Upload the listed files and objects again, restore them with weed restore, or delete them.")
+	_, err := fmt.Fprintln(e.Out, "Upload the listed files and objects again, or delete them. Once they are deleted, weed restore can bring them back.")
 	return err
 }
 

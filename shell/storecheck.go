@@ -311,10 +311,10 @@ func (r *storeReport) verdictText() string {
 		return "LOST: the data that is listed above can't be read, but a missing copy or shard may have it.\n" +
 			"Delete nothing yet. Bring back the missing disks or servers, and check again."
 	case len(r.LostBlobs) > 0:
-		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it.\n" +
+		return "LOST: the data that is listed above can't be read. Upload it again, or delete it. Once it is deleted, weed restore can bring it back.\n" +
 			"If an old disk with an intact copy comes back first, so does the data. To give up all of it, run: " + r.style.Command("weed disk giveup")
 	case r.Verdict == verdictLost:
-		return "LOST: the data that is listed above can't be read. Upload it again, restore it with weed restore, or delete it."
+		return "LOST: the data that is listed above can't be read. Upload it again, or delete it. Once it is deleted, weed restore can bring it back."
 	case r.Verdict == verdictIncomplete:
 		return "INCOMPLETE: no loss was found, but not everything could be checked."
 	case r.Verdict == verdictDegraded:
