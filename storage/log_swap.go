@@ -104,7 +104,7 @@ func (l *Log) install(s *Successor, published int64) error {
 func (s *Successor) decide(published int64) error {
 	err := s.v.changeMeta(func(m *meta) bool {
 		m.Compacted, m.Origin, m.Hollow = &s.idx.Super.Revision, s.content.origin.kept(), 0
-		m.Marked, m.Superblock = 0, s.v.spareOf(s.content) // only intact records are copied
+		m.Marked, m.Superblock = s.marked, s.v.spareOf(s.content)
 		m.Revision, m.Clean = s.idx.Super.Revision, &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}
 		return true
 	})

@@ -29,6 +29,7 @@ type Successor struct {
 	buf     []byte          // not written yet
 	end     int64           // of the file, with buf
 	phase   successorPhase
+	marked  int64            // see meta.Marked
 	behind  *vfs.WriteBehind // from WriteBehind to the first Sync
 }
 
@@ -124,6 +125,9 @@ func (s *Successor) Add(e idxfile.Entry) {
 		s.content.apply(e)
 	}
 }
+
+// NoteMark says that the next record, of so many bytes, is marked as lost.
+func (s *Successor) NoteMark(length int64) { s.marked = s.end + length }
 
 // Floor ends the part that is compacted.
 func (s *Successor) Floor(o Origin) { s.content = newContent(s.idx.Dat, s.loader, o) }

@@ -82,8 +82,11 @@ func (x *compaction) copyUpTo(now *storage.Snapshot) error {
 	scanner := record.NewScanner(x.from.Dat, x.from.Super.Version, now.End)
 	for x.read < now.End {
 		r, verdict, err := scanner.Check(x.read)
-		if err != nil || verdict != record.Good {
+		if err != nil || verdict != record.Good && verdict != record.Marked {
 			return x.damaged(x.read, err)
+		}
+		if r.Marked { // no checksum of the compaction covers this part, so a later repair may still change it
+			x.to.NoteMark(r.Length)
 		}
 		if err := x.copyRecord(scanner, r, idxfile.EntryOf(r.Header, r.Offset, 0)); err != nil {
 			return err

@@ -180,6 +180,9 @@ func (x *trial) replicate() {
 	// The log alone has to know what is lost.
 	must(x.T, errors.Join(store.Close(), disk.Remove("/d/7.idx"), disk.Remove("/d/7.crc")))
 	_, v = openStore(x.T, disk)
+	// The new copy of a restored volume takes the other copy's revision in this way.
+	_, err := upkeep.Alone(v).Compact(upkeep.CompactOptions{Follow: &storage.Origin{Revision: 1}})
+	must(x.T, err)
 	if x.wantBlobs(v); v.ReadOnly() != 0 || len(x.mayFail) > 0 && !v.HasMarks() {
 		x.Errorf("the new copy is read-only: %q; has marks: %v", v.ReadOnly(), v.HasMarks())
 	}
