@@ -59,8 +59,10 @@ func writtenBytes(path string) int64 {
 func (l *life) checkSectors() (err error) {
 	for _, d := range l.home.disks() {
 		for _, s := range d.BadSectors() {
-			// Only the first page of a database is certain to be in use.
-			if (s.Offset == 0 || !strings.HasSuffix(s.Path, ".db")) && d.IsInFile(s) {
+			// Only the first page of a database is certain to be in use. A commit may overwrite it unread, and the cache then hides
+			// that it stays bad.
+			mustBeFound := !strings.HasSuffix(s.Path, ".db") || s.Offset == 0 && !s.StaysBad
+			if mustBeFound && d.IsInFile(s) {
 				err = errors.Join(err, fmt.Errorf("%s still has the bad sector at byte %d", s.Path, s.Offset))
 			}
 		}
