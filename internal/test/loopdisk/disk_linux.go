@@ -10,6 +10,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -103,7 +104,14 @@ func (d *Disk) mount() (err error) {
 
 func (d *Disk) unmount(flags int) {
 	d.t.Helper()
-	d.must(errors.Join(d.root.Close(), syscall.Unmount(d.Dir, flags)))
+	d.must(d.root.Close())
+	// A killed process releases its files a moment after it has vanished. A child of the test holds the test's files until its exec.
+	for end, tick := time.Now().Add(time.Minute), time.Tick(20*time.Millisecond); ; <-tick {
+		if err := syscall.Unmount(d.Dir, flags); !errors.Is(err, syscall.EBUSY) || time.Now().After(end) {
+			d.must(err)
+			return
+		}
+	}
 }
 
 // Freeze lets writes hang until thaw. A process that waits for a frozen disk can't be killed, so the disk also thaws when the test ends or
