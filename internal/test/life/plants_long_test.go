@@ -35,7 +35,7 @@ var plants = []plant{{
 }, {
 	name: "truth-of-check", // weed check names no lost file or object
 	file: "shell/storecheck.go", sound: "!event.Dangling.Aside:", wrong: "event.Dangling.Aside:",
-	steps:     "add a1; start a; clients files; wait 15s; rest; sector .dat middle; losses",
+	steps:     "add a1; start a; clients versions locks multipart; wait 10s; rest; sector .dat middle; sector .dat middle; sector .dat middle; losses",
 	violation: "truth: weed check names exactly what is lost",
 }, {
 	name: "recovery", // a new disk inherits the drain of a forgotten disk

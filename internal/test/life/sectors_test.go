@@ -37,8 +37,9 @@ func (l *life) breakSector(args []string) {
 		if len(files) == 0 {
 			return errors.New("there is no such file")
 		}
-		slices.SortStableFunc(files, func(a, b file) int { return int(b.bytes - a.bytes) })
-		f := files[l.random.IntN(len(files)/3+1)]
+		largest := slices.MaxFunc(files, func(a, b file) int { return int(a.bytes - b.bytes) })
+		files = slices.DeleteFunc(files, func(f file) bool { return f.bytes < largest.bytes/4 }) // most volumes are empty
+		f := files[l.random.IntN(len(files))]
 		s := loopdisk.BadSector{Path: f.path, Offset: map[string]int64{"middle": f.bytes / 2, "end": f.bytes - 1}[args[1]],
 			StaysBad: slices.Contains(args, "stays")}
 		if slices.Contains(args, "slow") {
@@ -51,7 +52,7 @@ func (l *life) breakSector(args []string) {
 
 // writtenBytes returns the length of a file without the zeros at its end. Databases and logs grow ahead of their data.
 func writtenBytes(path string) int64 {
-	content, _ := os.ReadFile(path) // a file that is gone or damaged is passed over
+	content, _ := os.ReadFile(path) // a damaged file counts up to its damage
 	return int64(len(strings.TrimRight(string(content), "\x00")))
 }
 
