@@ -65,6 +65,14 @@ func FileBytes(content int64) int64 {
 // errRange is for a read that no intact shard could serve. It says nothing about the file.
 var errRange = errors.New("the range is beyond the shard's end, or too long")
 
+// sectorError says which page of a shard's file can't be read.
+type sectorError struct {
+	error
+	page int64
+}
+
+func (e *sectorError) Unwrap() error { return e.error }
+
 // readShard fills p from a shard's file, with one read. cold bypasses the page cache. The error is ErrDamaged, errRange or the disk's.
 func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error {
 	if offset < 0 || offset > maxLogBytes || len(p) > ChunkBytes {
@@ -83,6 +91,9 @@ func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error 
 		defer func() { _ = cached.Uncache(at, length) }()
 	}
 	n, err := f.ReadAt(b, at)
+	if vfs.IsUnreadable(err) {
+		return &sectorError{err, vfs.PageOf(at + int64(n))}
+	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}

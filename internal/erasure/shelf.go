@@ -44,6 +44,7 @@ type shard struct {
 	code    *Code // nil if the header is damaged
 	bytes   int64
 	damaged atomic.Bool
+	sector  atomic.Pointer[sectorError] // the last that a read has met
 }
 
 // Status describes a shard file.
@@ -248,8 +249,10 @@ func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
 	}
 	if cold && offset == 0 {
 		vfs.Uncache(sh.file, 0, HeaderBytes)
-		if _, err := ReadHeader(sh.file); errors.Is(err, ErrDamaged) || vfs.IsUnreadable(err) {
+		if _, err := ReadHeader(sh.file); errors.Is(err, ErrDamaged) {
 			s.mark(sh, err)
+		} else if vfs.IsUnreadable(err) {
+			s.mark(sh, &sectorError{err, 0})
 		}
 		if s.checkName(id); sh.damaged.Load() && s.find(id) == sh {
 			return fmt.Errorf("%s is %w", id, ErrDamaged)
@@ -306,6 +309,9 @@ func (s *Shelf) Suspect(id ShardID) {
 }
 
 func (s *Shelf) mark(sh *shard, why error) {
+	if sector, ok := errors.AsType[*sectorError](why); ok {
+		sh.sector.Store(sector)
+	}
 	if sh.damaged.Swap(true) {
 		return
 	}
@@ -390,10 +396,30 @@ func (s *Shelf) publish(id ShardID, name string) error {
 
 // remove deletes a shard's file, durably.
 func (s *Shelf) remove(sh *shard) error {
+	if sector := sh.sector.Load(); sector != nil {
+		s.keepPage(sh.file.Name(), sector.page)
+	}
 	if err := s.fs.Remove(sh.file.Name()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return s.fs.SyncDir(path.Dir(sh.file.Name()))
+}
+
+// keepPage turns a file into a hidden file that occupies only one page. A file system tends to give freed space to the next file, so each
+// new attempt at an encoding would fail at the same bad sector. After an error the file keeps its name.
+func (s *Shelf) keepPage(name string, page int64) {
+	f, err := s.fs.OpenFile(name, os.O_RDWR, 0)
+	if err != nil {
+		return
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if size > page+vfs.PageBytes {
+		err = f.Truncate(page + vfs.PageBytes)
+	}
+	if holes, ok := f.(vfs.Puncher); err == nil && (page == 0 || ok && holes.Punch(0, page) == nil) {
+		_ = s.fs.Rename(name, path.Join(path.Dir(name), ".weed.bad."+strings.TrimSuffix(path.Base(name), shardExtension)))
+	}
 }
 
 // Delete removes a shard, if it is here.
