@@ -61,6 +61,9 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !isLost(&v) && !c.damage.has(v.ID) }); len(c.volumes) == 0 {
+		if len(c.damage.unchecked) > 0 {
+			return fmt.Errorf("nothing was given up, but blobs may be lost. %s", c.damage.unchecked[0])
+		}
 		_, err := fmt.Fprintln(e.Out, "No volume is lost, so there is nothing to give up.")
 		return err
 	}

@@ -12,14 +12,16 @@ import (
 
 // lostToDamage is the part of disk.giveup for blobs that are damaged in every copy of their volume.
 type lostToDamage struct {
-	volumes []client.Volume
-	blobs   []string
+	volumes   []client.Volume
+	blobs     []string
+	unchecked []string // why there may be more
 }
 
 // find reads the volumes with known damage.
 func (l *lostToDamage) find(ctx context.Context, e *Env, s *survey, volumes []client.Volume) error {
 	var check storeCheck
 	check.findKnownDamage(ctx, e, s)
+	l.unchecked = check.report.Unchecked
 	for i := range volumes {
 		v := &volumes[i]
 		if !check.knownDamage[v.ID] || isLost(v) {
@@ -29,6 +31,11 @@ func (l *lostToDamage) find(ctx context.Context, e *Env, s *survey, volumes []cl
 		read, err := e.Client.FsckVolume(ctx, v)
 		if err != nil {
 			return err
+		}
+		for _, at := range read.Copies {
+			if at.Error != "" {
+				l.unchecked = append(l.unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
+			}
 		}
 		if lost := lostIn(&read); len(lost) > 0 {
 			l.volumes, l.blobs = append(l.volumes, *v), append(l.blobs, lost...)
@@ -58,7 +65,7 @@ func isSameBlob(a, b string) bool {
 func giveUpDamaged(ctx context.Context, e *Env, v *client.Volume) error {
 	blobs, err := e.Client.GiveUpDamaged(ctx, v.Primary, v.ID)
 	if err == nil && blobs == 0 {
-		return fmt.Errorf("no blob of volume %d is certain to be lost: check its servers and disks, and run the command again", v.ID)
+		return fmt.Errorf("the lost blobs of volume %d were deleted meanwhile, or a copy could not be asked: run the command again", v.ID)
 	}
 	if blobs > 0 {
 		fmt.Fprintf(e.Out, "%s of volume %d deleted.\n", count(int(blobs), "lost blob"), v.ID)

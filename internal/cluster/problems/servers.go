@@ -87,7 +87,7 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 	if d.Damaged > 0 {
 		note(DiskDamaged, Fields{"volumes": amount.Of(d.Damaged, "volume")})
 	}
-	if d.BadSectors >= wornSectors && d.Use == "" {
+	if d.BadSectors >= wornSectors && d.Use == "" && d.Volumes+d.Shards > 0 {
 		note(DiskWorn, Fields{"sectors": amount.Of(int(d.BadSectors), "bad sector"), "disk": spelling.Quote(d.Server) + " " + spelling.Quote(d.Dir)})
 	}
 	switch fullAt := time.Unix(d.FullAtSecond, 0).UTC(); {
