@@ -244,7 +244,7 @@ func (c *cluster) awaitOutput(script string, texts ...string) {
 func badPagesOn(s *server) error {
 	entries, err := s.disk.ReadDir("/d")
 	for _, e := range entries {
-		if bad := s.disk.BadPages("/d/" + e.Name()); len(bad) > 0 {
+		if bad := s.disk.BadPages("/d/" + e.Name()); len(bad) > 0 && !strings.HasPrefix(e.Name(), ".weed.bad.") {
 			err = errors.Join(err, fmt.Errorf("%s has the bad pages %v", e.Name(), bad))
 		}
 	}

@@ -219,6 +219,34 @@ func TestOnlyCopyGetsItsCookieBack(t *testing.T) {
 	must(t, c.wantStatus(s[0], "GET", "/"+fidOf(id, 1), 200))
 }
 
+func TestWrongCookieDeletesNoBlobThatAnotherCopyHas(t *testing.T) {
+	c, s := newCluster(t, 2)
+	ids := c.fill(2, "001", []write{{1, content(1, 100)}, {2, content(2, 9000)}})
+	c.awaitMembers(s...)
+	s[1].stop()
+	c.awaitMembers(s[0])
+	must(t, s[0].disk.Corrupt(baseOf(ids[0])+".dat", storage.SuperblockSize+6, 1)) // in the key
+	fault{".dat", 0, heals}.strike(t, s[0].disk, baseOf(ids[1]))
+	for _, id := range ids {
+		c.eventually("a refusal", func() error { return c.wantStatus(s[0], "DELETE", fmt.Sprint("/", id, ",01deadbeef"), 500) })
+	}
+	c.start(s[1])
+	c.awaitWhole()
+}
+
+func TestDamagedCookieDoesNotSpread(t *testing.T) {
+	c, s := newCluster(t, 2)
+	id := c.fill(1, "001", []write{{1, content(1, 100)}})[0]
+	c.awaitMembers(s...)
+	volumes, err := c.client.VolumesOf(t.Context(), id)
+	if must(t, err); volumes[0].Primary != s[0].address { // which has a firsthand sum
+		slices.Reverse(s)
+	}
+	must(t, s[1].disk.Corrupt(baseOf(id)+".dat", storage.SuperblockSize+3, 1))
+	c.eventually("a refusal", func() error { return c.wantStatus(s[0], "GET", fmt.Sprintf("/%d,01%08x", id, cookie^1), 404) })
+	c.awaitWhole()
+}
+
 func TestDeletedLogIsWrittenAgain(t *testing.T) {
 	c, s := newCluster(t, 1)
 	id := c.fill(1, "000", fewWrites)[0]

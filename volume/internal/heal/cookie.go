@@ -44,8 +44,12 @@ func (a *allowance) take(perSecond int) bool {
 // covers the cookie, and a guess does not miss by one bit.
 func (h *Healer) healCookie(v *replica.Volume, p *blob.Path) bool {
 	offset, _ := v.OffsetOf(p.Key)
-	if cookie, live, err := v.CookieOf(p.Key); err != nil || !live || cookie == p.Cookie || !h.cookiePace.take(cookieChecks) {
+	cookie, live, err := v.CookieOf(p.Key)
+	if err != nil || !live || cookie == p.Cookie || !h.cookiePace.take(cookieChecks) {
 		return false
+	}
+	if row, known := v.RowAt(offset); known && row.Sum != 0 && row.Sum == v.SumWithCookie(offset, cookie) {
+		return false // the record is as it was appended, so another copy with the client's cookie is the damaged one
 	}
 	end, err := h.node.SettledEnd(v)
 	if err != nil || offset >= end {

@@ -27,7 +27,7 @@ func (h *Healer) IsLost(v *replica.Volume, offset int64) bool {
 }
 
 // DeleteLost deletes a blob that is too damaged for a normal deletion. It returns damage, the error of that deletion, unless the blob is lost.
-// Any cookie counts if no member can read the blob's cookie.
+// Any cookie counts if no copy is missing, and none can read the blob's cookie.
 func (h *Healer) DeleteLost(v *replica.Volume, p *blob.Path, damage error) error {
 	offset, live := v.OffsetOf(p.Key)
 	if !live || !h.IsLost(v, offset) {
@@ -38,15 +38,18 @@ func (h *Healer) DeleteLost(v *replica.Volume, p *blob.Path, damage error) error
 		copies = append(copies, h.node.LogOf(other, v))
 	}
 	var cookies []blob.Cookie
+	refusal := damage
 	for _, from := range copies {
 		var head [record.HeaderSize]byte
 		err := from(head[:], offset)
-		if got := record.ParseHeader(head[:]); err == nil && got.Key == p.Key && got.Cookie != record.UnknownCookie {
-			cookies = append(cookies, got.Cookie)
+		if got := record.ParseHeader(head[:]); err == nil && got.Cookie != record.UnknownCookie {
+			if cookies = append(cookies, got.Cookie); got.Key == p.Key { // else the cookie may be damaged, too
+				refusal = storage.ErrNotFound
+			}
 		}
 	}
-	if len(cookies) > 0 && !slices.Contains(cookies, p.Cookie) {
-		return storage.ErrNotFound
+	if !slices.Contains(cookies, p.Cookie) && (len(cookies) > 0 || len(copies) < v.Placement().Copies()) {
+		return refusal
 	}
 	return v.GiveUp(&storage.LiveNeedle{Needle: storage.Needle{Key: p.Key}, Offset: offset})
 }
