@@ -99,7 +99,7 @@ func (f *osFile) ReadAt(p []byte, offset int64) (int, error) {
 		if err != nil {
 			return n, closed
 		}
-		defer again.Close()
+		defer again.Close() //nolint:errcheck // it is only read
 		if now, err := again.Stat(); err != nil || !os.SameFile(now, f.opened) {
 			return n, closed
 		}
