@@ -92,7 +92,7 @@ func (l *life) settle([]string) {
 	if l.mirror != nil {
 		l.awaitEqual()
 	}
-	l.require("truth", "weed check finds no loss", patience, l.checkNothingLost)
+	l.require("truth", "weed check finds no loss", patience, func() error { return l.checkNothingLost() })
 }
 
 // readLedger reads every item, while the clients are held. Each attempt goes through any machine that serves.

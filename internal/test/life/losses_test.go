@@ -29,8 +29,8 @@ func (s *store) check(flags ...string) (r checkReport, err error) {
 }
 
 // checkNothingLost accepts the verdict "degraded", which an accepted problem causes too.
-func (l *life) checkNothingLost() error {
-	r, err := l.home.check()
+func (l *life) checkNothingLost(flags ...string) error {
+	r, err := l.home.check(flags...)
 	if err == nil && r.Verdict != "ok" && r.Verdict != "degraded" {
 		err = fmt.Errorf("it says %+v", r)
 	}
@@ -91,7 +91,8 @@ func (l *life) acceptLosses([]string) {
 	l.await("the lost data is given up", 2*patience, func() error {
 		left = failing(left, func(it *item) error { return errorOf(c.remove(it, 0, bypassLock)) })
 		_, err := l.home.tool("disk", "giveup", "-yes", l.home.masterFlag())
-		return errors.Join(err, l.checkWhole())
+		// The store remembers what the last check has found, also that a mirror has differed.
+		return errors.Join(err, l.checkNothingLost("-deep"), l.checkWhole())
 	})
 	c.release()
 	c.release = nil
