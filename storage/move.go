@@ -32,8 +32,8 @@ type Move struct {
 	source  vfs.File // reads that log
 	dir     int
 	to      Files
-	copied  int64    // up to this offset of the log's file, as a plain copy has it
-	marked  []Damage // the records that were copied as lost
+	copied  int64     // up to this offset of the log's file, as a plain copy has it
+	marked  *suspects // the records that were copied as lost
 }
 
 const moveChunkBytes = 1 << 20
@@ -55,7 +55,7 @@ func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 		return nil, &NoRoomError{Dir: d.Path, NeedBytes: v.StoredBytes(), RoomBytes: int64(status.SpareBytes)}
 	}
 	m := &Move{s: s, v: v, content: v.content.Load(), dir: dir, to: Files{disk, d.Path, v.collection, v.id}}
-	m.source = m.content.dat
+	m.source, m.marked = m.content.dat, new(suspects)
 	if _, err := disk.Stat(m.to.Base() + ".dat"); !stays && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%w as %s.dat, which is not served: remove its files if it is an old copy", ErrVolumeExists, m.to.Base()), err)
 	}
@@ -115,7 +115,7 @@ func (m *Move) copyLog(end int64, turn func(dir string, n int) error) error {
 	}
 	err := m.copy(".dat", m.copied+shift, end+shift, turn, func(p []byte, offset int64) error {
 		marked, err := m.v.salvageFrom(m.content, m.source, p, offset-shift)
-		m.marked = append(m.marked[:min(len(m.marked), maxSuspects)], marked...)
+		m.marked.noteDamage(marked...)
 		return err
 	})
 	if err == nil {
@@ -203,7 +203,7 @@ func (m *Move) copyRest() error {
 		return err
 	}
 	kept := v.currentMeta()
-	if len(m.marked) > 0 {
+	if len(m.marked.damage) > 0 {
 		kept.Marked = v.SizeBytes()
 	}
 	return kept.write(m.to.Partial().FS, m.to.Base()+".meta")
@@ -269,7 +269,7 @@ func (m *Move) switchOver() (v *Volume, err error) {
 			s.cfg.Logger.Warn("the old files of a moved volume are left", "volume", old.id, "error", err)
 		}
 	}
-	v.content.Load().noteDamage(m.marked...)
+	v.content.Load().noteDamage(m.marked.damage...)
 	s.replace(func(all map[blob.VolumeID]*placedVolume) { all[old.id] = s.place(v, m.dir) })
 	old.closeOnce.Do(func() {
 		_ = old.log.idx.Close()            // the file is gone
