@@ -139,6 +139,7 @@ func TestLostEndOfTheLastMember(t *testing.T) {
 		k.lists(t, "1 of 2 copies")
 	})
 	away.Restart()
+	k.lists(t, "so do not remove it") // the advice has to outlast the comparison of the copies
 	k.lists(t, "without these files, and volume.adopt -volumeId=ID -server="+away.Addr)
 	last.Term()
 	if err := os.Remove(filepath.Join(last.Dir, k.volume+".dat")); err != nil {

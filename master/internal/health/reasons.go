@@ -33,7 +33,8 @@ func (h *Controller) diagnose(v *state.Volume) wire.Diagnosis {
 		return wire.Diagnosis{}
 	}
 	copies := h.whyCopies(v)
-	if ahead := h.term.AddressesOf(h.orphans.Ahead(v.ID)); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) { // the remedy also ends the lack of a copy
+	// The remedy also ends the lack of a copy. But a log that has lost its end takes no records.
+	if ahead := h.term.AddressesOf(h.orphans.Ahead(v.ID)); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) && !h.term.LostEnd(v) {
 		copies = diagnosisf(wire.TroubleLacksWrites, ahead, "it lacks acknowledged writes that only the orphan replica on %s has, so some blobs can't be read: "+
 			"keep that server running, and volume.reclaim brings them back", strings.Join(ahead, ", "))
 	}
