@@ -126,11 +126,14 @@ func (s *Snapshot) checkHead(pace Pace) error {
 
 // readThrough reads one of the volume's files from the disk, if it has that file.
 func (v *Volume) readThrough(extension string, pace Pace) error {
-	f, err := coldFS{v.fs}.OpenFile(v.base+extension, os.O_RDONLY, 0)
+	f, err := v.fs.OpenFile(v.base+extension, os.O_RDONLY, 0)
 	if err != nil {
 		return ignoreMissing(err)
 	}
 	defer f.Close()
+	// A page that was just repaired stays in the cache until it is written, and would hide a sector that stays bad.
+	_ = vfs.WriteBack(f, 0, 0) // the reads show what the disk has
+	vfs.Uncache(f, 0, 0)
 	size, err := f.Size()
 	buf := make([]byte, min(size, record.WindowSize))
 	for at := int64(0); at < size && err == nil; at += record.WindowSize {
