@@ -53,6 +53,17 @@ func (f reservedFile) WriteAt(p []byte, offset int64) (n int, err error) {
 	return n, err
 }
 
+// Uncache implements vfs.Uncacher, so that a scrub sees the disk below an index file.
+func (f reservedFile) Uncache(offset, length int64) error {
+	vfs.Uncache(f.File, offset, length)
+	return nil
+}
+
+// WriteBack implements vfs.WriteBacker.
+func (f reservedFile) WriteBack(offset, length int64) error {
+	return vfs.WriteBack(f.File, offset, length)
+}
+
 // refillReserveFiles takes only space that blobs could take, so never the space that a compaction counts on.
 func (s *Store) refillReserveFiles() {
 	if s.cfg.MinFreePercent == 0 && !s.cfg.ReserveForCompaction {

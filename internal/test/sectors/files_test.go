@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"syscall"
@@ -334,4 +335,36 @@ func TestDiskThatFailsEveryReadLosesNoRecord(t *testing.T) {
 	if marked, err := v.SalvageFile(0, make([]byte, v.SizeBytes())); !vfs.IsUnreadable(err) {
 		t.Errorf("marked %v, %v", marked, err)
 	}
+}
+
+// cachingDisk has a page cache that hides a bad sector of `.crc` until the file leaves the cache.
+type cachingDisk struct{ *vfs.Mem }
+
+type cachedFile struct {
+	vfs.File
+	disk *vfs.Mem
+}
+
+func (d cachingDisk) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	f, err := d.Mem.OpenFile(name, flag, perm)
+	if err != nil || name != "/d/7.crc" {
+		return f, err
+	}
+	return cachedFile{f, d.Mem}, nil
+}
+
+func (f cachedFile) Uncache(_, _ int64) error {
+	return f.disk.Spoil(f.Name(), 0, vfs.BadSector{Stays: true})
+}
+
+func TestScrubLooksBelowTheCacheOfIndexFiles(t *testing.T) {
+	store, err := storage.OpenStore(cachingDisk{vfs.NewMem()}, []storage.Directory{{Path: "/d", MaxVolumes: 1}}, storage.Config{})
+	must(t, err)
+	v, err := store.Create(7, "", blob.Placement{}, blob.TTL{})
+	must(t, err)
+	apply(t, v, write{1, content(1, 100)})
+	if err := v.Log().Snapshot().CheckFrame(nil); !errors.Is(err, storage.ErrCorrupt) {
+		t.Errorf("the bad sector is not found: %v", err)
+	}
+	must(t, store.Close())
 }
