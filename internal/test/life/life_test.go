@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	_ "embed"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -102,7 +103,7 @@ const patience = 90 * time.Second
 type life struct {
 	t      *testing.T
 	ctx    context.Context // ends with the first violation
-	fail   context.CancelFunc
+	fail   context.CancelCauseFunc
 	random *rand.Rand
 	dir    string // for disks and secrets
 	logs   string // stays after a failure
@@ -128,7 +129,7 @@ func live(t *testing.T, seed uint64, steps []string) {
 	var err error
 	l.logs, err = os.MkdirTemp("", "weed-life-")
 	l.must(err)
-	l.ctx, l.fail = context.WithCancel(t.Context())
+	l.ctx, l.fail = context.WithCancelCause(t.Context())
 	l.toolBinary, l.home = l.binary, l.newStore("home")
 	done := 0
 	defer func() { l.end(steps[:min(done+1, len(steps))]) }()
@@ -144,7 +145,7 @@ func live(t *testing.T, seed uint64, steps []string) {
 
 // end stops all that runs, so that the disks can be unmounted.
 func (l *life) end(steps []string) {
-	l.fail()
+	l.fail(errors.New("see the test's output"))
 	for _, m := range l.everyMachine {
 		m.signal(syscall.SIGKILL)
 		for _, d := range m.disks {
@@ -161,7 +162,9 @@ func (l *life) end(steps []string) {
 	}
 	file, text := filepath.Join(l.logs, "steps.life"), strings.Join(steps, "\n")+"\n"
 	l.must(os.WriteFile(file, []byte(text), 0o600))
-	l.t.Logf("The steps were:\n%sThe logs are in %s. To replay: make life LIFE_STEPS=%s", text, l.logs, file)
+	// The failure is kept with the logs, and comes last, because a long output is often cut.
+	l.must(os.WriteFile(filepath.Join(l.logs, "failure.txt"), fmt.Appendln(nil, context.Cause(l.ctx)), 0o600))
+	l.t.Logf("The steps were:\n%sThe logs are in %s. To replay: make life LIFE_STEPS=%s\nThe failure: %.400v", text, l.logs, file, context.Cause(l.ctx))
 }
 
 func (l *life) must(err error) {
@@ -174,8 +177,9 @@ func (l *life) must(err error) {
 // violate ends the life, because one of its four checks has failed.
 func (l *life) violate(check, format string, args ...any) {
 	l.t.Helper()
-	l.t.Errorf("%s: %s", check, fmt.Sprintf(format, args...))
-	l.fail()
+	failure := fmt.Errorf("%s: %s", check, fmt.Sprintf(format, args...))
+	l.t.Error(failure)
+	l.fail(fmt.Errorf("%s %w", time.Now().Format("15:04:05.000"), failure))
 }
 
 // await is require for the check "recovery".
@@ -203,7 +207,8 @@ func (l *life) require(check, what string, limit time.Duration, condition func()
 			l.t.FailNow()
 		}
 		if began.After(end) {
-			l.t.Fatalf("%s: %s: not after %v: %.4000v", check, what, limit, err)
+			l.violate(check, "%s: not after %v: %.4000v", what, limit, err)
+			l.t.FailNow()
 		}
 	}
 }
