@@ -134,6 +134,12 @@ func (v *Volume) isCurrent() bool {
 	return v.decider.Readable(0)
 }
 
+// defersSync reports whether more of the batch has to arrive, or to be shipped, before the sync.
+func (v *Volume) defersSync() bool {
+	m := v.Member()
+	return m != nil && m.group.DefersSync()
+}
+
 func (v *Volume) now() replication.Instant {
 	if m := v.Member(); m != nil {
 		return m.set.now()

@@ -122,7 +122,6 @@ func (v *Volume) appendNext() bool {
 		return true
 	}
 
-	// The other copies get the bytes while they are synced here.
 	if v.shared.Load() {
 		v.lent.offer(from, v.flight.ops)
 	}
@@ -188,7 +187,7 @@ func (v *Volume) launch(batch []*operation) (puts bool) {
 
 // persist makes durable what was written, if anything was, and lets the decider know.
 func (v *Volume) persist() {
-	if v.unsynced == nothing {
+	if v.unsynced == nothing || v.defersSync() {
 		return
 	}
 	sync := v.unsynced == toSync || v.SyncPolicy() == storage.SyncAlways || v.flight != nil && v.flight.durable

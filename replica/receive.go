@@ -56,7 +56,7 @@ func (s *Set) Receive(from replication.Server, f link.Frame) {
 		if kind == replication.MsgSync && m.v.isBeyondRepair() {
 			m.beginAnew()
 		}
-		quick := kind == replication.MsgAck || kind == replication.MsgAppend && len(f.Message.Bytes) <= maxQuickBytes
+		quick := kind == replication.MsgAck || kind == replication.MsgReceived || kind == replication.MsgAppend && len(f.Message.Bytes) <= maxQuickBytes
 		switch first := m.deliver(from, f); {
 		case first && quick:
 			s.readyMu.Lock()

@@ -117,7 +117,7 @@ func (v *Volume) help(task func()) bool {
 		v.idle()
 	}
 	v.helped = false
-	v.rest(large || v.unsynced != nothing || v.goesOn())
+	v.rest(large || v.unsynced != nothing && !v.defersSync() || v.goesOn())
 	return true
 }
 

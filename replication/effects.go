@@ -9,7 +9,8 @@ const (
 	// EffectSend sends Message to To. It may be lost, if it is not lost for ever: the connection breaks, say.
 	EffectSend EffectKind = iota + 1
 	// EffectWrite appends Bytes at Offset. When they are durable, as the policy says, Persisted is to be called
-	// with Cuts, or Failed if they can't be made so. What is written later may be persisted together with it.
+	// with Cuts, or Failed if they can't be made so. What is written later may be persisted together with it:
+	// see DefersSync.
 	EffectWrite
 	// EffectCut cuts the log to Offset, durably, with all that lies before. That is below an earlier
 	// EffectCommit only if a machine without -fsync=always has lost what was acknowledged: what was made visible

@@ -2,7 +2,7 @@ package replication
 
 // report tells about this server's log.
 func (g *Group) report(round uint64) Message {
-	m := Message{Kind: MsgReport, Round: round, Life: g.leases.life, Length: g.length, History: g.durable.History}
+	m := Message{Kind: MsgReport, Round: round, Life: g.leases.life, Offset: knowsMore, Length: g.length, History: g.durable.History}
 	if g.origin != (Origin{}) {
 		origin := g.origin
 		m.Origin = &origin
@@ -76,7 +76,7 @@ func (g *Group) align(m *Message) {
 	}
 	g.durable.History, g.durable.Own = m.History, g.leases.former != ""
 	g.save()
-	g.aligned = true
+	g.aligned, g.due, g.told = true, g.length, 0
 	// Of what lies below, nothing but the primary's word tells what is committed.
 	// It may be more than this log has: of a restart without -fsync=always.
 	g.serveFrom = max(m.History.Last().Start, m.Offset, m.Committed, g.origin.Floor)
@@ -95,14 +95,24 @@ func (g *Group) append(primary Server, m *Message) {
 		bytes := m.Bytes[g.length-m.Offset:]
 		g.emit(Effect{Kind: EffectWrite, Offset: g.length, Bytes: bytes, Cuts: g.cuts, Sync: m.Length > g.length})
 		g.length = end
-	case len(m.Bytes) > 0:
+	case len(m.Bytes) > 0 && !m.More:
 		g.ack() // the answer was lost
 	}
-	g.commit(min(m.Committed, g.length))
-	if len(m.Bytes) == 0 {
+	g.told = max(g.told, m.Committed)
+	g.commitDurable()
+	switch {
+	case len(m.Bytes) == 0:
 		g.ack() // so that the primary need not tell again
+	case m.More:
+		g.send(primary, Message{Kind: MsgReceived, Round: g.round, Life: g.leases.life, Length: g.length})
+	default:
+		g.due = max(g.due, end)
 	}
 }
+
+// commitDurable publishes what is committed, as far as it is durable here. A new copy gets committed bytes long before its sync. If they
+// reached the index file first, a power cut would look like a log that has lost its end.
+func (g *Group) commitDurable() { g.commit(min(g.told, g.persisted)) }
 
 func (g *Group) ack() {
 	m := Message{Kind: MsgAck, Round: g.round, Life: g.leases.life, Length: g.persisted}

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"weed/internal/blob"
@@ -48,6 +49,8 @@ type Group struct {
 	gaveUp    uint64  // the round in which it has given up its log, if there is no later one
 	begun     bool    // the primary has said that the epoch has begun: no member's log goes beyond its own
 	serveFrom int64   // reads are right once this is committed
+	due       int64   // the primary waits for this offset to be durable here
+	told      int64   // the primary's commit point
 	helloAt   Instant // when it last turned to the primary
 
 	// Of the primary.
@@ -264,10 +267,25 @@ func (g *Group) Persisted(cuts int, length int64, now Instant) []Effect {
 		case g.role == Primary:
 			g.advance(now)
 		case g.aligned:
+			g.commitDurable()
 			g.ack()
 		}
 	}
 	return g.flush()
+}
+
+// DefersSync reports whether the caller should not sync yet what it has written. The caller asks again after each call of the group.
+//
+// A follower waits for the end of a batch, because a sync costs a spinning disk as much as 5 MB. The primary waits until it has shipped
+// the batch, because it takes no messages during a sync. So all copies sync once, and at the same time.
+func (g *Group) DefersSync() bool {
+	if g.role != Primary {
+		return g.aligned && g.persisted >= g.due
+	}
+	return g.stage == active && slices.ContainsFunc(g.members, func(m member) bool {
+		p := g.progress[m.server]
+		return p.phase == shipping && p.knowsMore && p.next < g.length
+	})
 }
 
 // AllPersisted is Persisted for all that was written and proposed.
@@ -309,7 +327,7 @@ func (g *Group) receive(from Server, m *Message, now Instant) {
 		}
 	case MsgQuery:
 		g.send(from, g.report(0))
-	case MsgHello, MsgReport, MsgAck, MsgGap:
+	case MsgHello, MsgReport, MsgAck, MsgReceived, MsgGap:
 		if g.role == Primary && g.stage != returning {
 			g.heard(from, m, now)
 		} else if g.stage == returning && m.Kind == MsgReport {

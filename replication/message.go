@@ -29,7 +29,13 @@ const (
 	MsgResign
 	// MsgQuery is sent by a primary that has restarted: tell me your log, before I ask for a new epoch.
 	MsgQuery
+	// MsgReceived answers a MsgAppend with More: the sender has written its log up to Length. It only lets the primary ship more, and
+	// says nothing about durability.
+	MsgReceived
 )
+
+// knowsMore is the Offset of a MsgReport from a server that understands Message.More. Releases up to 0.5.0 send 0, and ignore the field.
+const knowsMore = 1
 
 // Message is what servers of a group tell each other.
 type Message struct {
@@ -51,6 +57,8 @@ type Message struct {
 	// Bytes of an append. In a message to be sent they are left out: they are the log's from Offset on, Size.
 	Bytes []byte `json:"-"`
 	Size  int64  `json:"size,omitempty"`
+	// More says that the primary has more bytes after those of an append. The receiver leaves its sync to an append without More.
+	More bool `json:"more,omitempty"`
 }
 
 // bugs are mistakes that tests make on purpose, to see that the simulator finds them.
@@ -67,5 +75,6 @@ type bugs struct {
 	refusedIsDead   bool // take a refused connection for the other's end, so that nothing is owed to it
 	leaveOutAtOnce  bool // do not wait for what those were promised who are left out
 	coverLeftOut    bool // count what a member grants after this server has asked for a configuration without it
+	ackReceived     bool // count received bytes as durable
 	noPause         bool // ask masters that do not answer again at once
 }

@@ -5,28 +5,31 @@ import "slices"
 // limits are numbers of bytes; the simulator has smaller ones.
 type limits struct {
 	shipment int64 // in one message
-	window   int64 // that may be under way to a server that is being brought to the log
+	window   int64 // that a server may have to hold in memory
+	stretch  int64 // that a new copy syncs at once
 	near     int64 // that a server may lack to become a member: the new epoch waits for the rest
 }
 
-// The window is a little more than a chunk of 4 MiB. Otherwise the last bytes of its record would wait for a round trip and a sync.
-var defaultLimits = limits{shipment: 1 << 20, window: 4<<20 + 64<<10, near: 1 << 20}
+// The window is a little more than a chunk of 4 MiB. Otherwise the last bytes of its record would wait for a round trip.
+var defaultLimits = limits{shipment: 1 << 20, window: 4<<20 + 64<<10, stretch: 32 << 20, near: 1 << 20}
 
 // progress is what the primary knows of the log of another server.
 type progress struct {
-	round   uint64
-	life    uint64
-	phase   phase
-	next    int64   // what is shipped next
-	acked   int64   // up to where it is durable there
-	goal    int64   // what a server is to have acknowledged before it is made a member: all that was there when it began
-	known   int64   // up to where it has said that it knows what is committed
-	told    int64   // up to where it was told
-	moved   Instant // when it last came forward, or was last spoken to
-	resent  int64   // what was shipped from before this was sent once more: gaps there are known
-	align   Message // that it has not answered yet
-	history History
-	origin  Origin // of its log, while it lacks bytes below where that was compacted
+	round     uint64
+	life      uint64
+	phase     phase
+	knowsMore bool
+	next      int64   // what is shipped next
+	acked     int64   // up to where it is durable there
+	received  int64   // up to where it is written there; at least acked
+	goal      int64   // what a server is to have acknowledged before it is made a member: all that was there when it began
+	known     int64   // up to where it has said that it knows what is committed
+	told      int64   // up to where it was told
+	moved     Instant // when it last came forward, or was last spoken to
+	resent    int64   // what was shipped from before this was sent once more: gaps there are known
+	align     Message // that it has not answered yet
+	history   History
+	origin    Origin // of its log, while it lacks bytes below where that was compacted
 }
 
 // phase is how far a round has come.
@@ -102,6 +105,7 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 		if p.phase == syncing {
 			to, reset := g.meet(m)
 			p.phase, p.life, p.next, p.known, p.origin = aligning, m.Life, to, 0, g.origin
+			p.knowsMore = m.Offset&knowsMore != 0
 			p.align = Message{
 				Kind: MsgAlign, Round: p.round, Life: p.life, Offset: to, Committed: g.committed,
 				History: g.durable.History, Origin: reset,
@@ -115,12 +119,20 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 		if p.phase != shipping {
 			p.phase, p.goal = shipping, g.length
 		}
-		p.acked = max(p.acked, m.Length)
+		p.acked, p.received = max(p.acked, m.Length), max(p.received, m.Length)
 		p.known = max(p.known, m.Committed)
 		g.advance(now)
 		g.ship(from, p, now)
 		if g.stage == active && p.told == 0 {
 			g.sendAppend(from, p, 0)
+		}
+	case MsgReceived:
+		if p.phase == shipping {
+			p.received = max(p.received, m.Length)
+			if g.bugs.ackReceived {
+				p.acked = p.received
+			}
+			g.ship(from, p, now)
 		}
 	case MsgGap:
 		if p.phase == shipping && m.Offset >= p.resent {
@@ -136,7 +148,7 @@ func (g *Group) ship(to Server, p *progress, now Instant) {
 		g.sync(to, now) // what it lacks was compacted since
 		return
 	}
-	for p.phase == shipping && p.next < g.length && p.next < max(p.acked, 0)+g.leases.limits.window {
+	for p.phase == shipping && p.next < g.length && p.next < p.received+g.leases.limits.window {
 		n := min(g.length-p.next, g.leases.limits.shipment)
 		g.sendAppend(to, p, n)
 	}
@@ -144,6 +156,7 @@ func (g *Group) ship(to Server, p *progress, now Instant) {
 
 func (g *Group) sendAppend(to Server, p *progress, n int64) {
 	m := Message{Kind: MsgAppend, Round: p.round, Life: p.life, Offset: p.next, Size: n, Committed: g.committed}
+	m.More = n > 0 && p.knowsMore && !g.endsBatch(p.next, p.next+n)
 	if n > 0 && p.next < g.syncTo {
 		m.Length = g.syncTo
 	}
@@ -157,6 +170,12 @@ func (g *Group) sendAppend(to Server, p *progress, n int64) {
 	}
 	g.send(to, m)
 	p.next += n
+}
+
+// endsBatch reports whether a server syncs after a shipment: at the end of the log, and after each stretch of committed bytes.
+func (g *Group) endsBatch(from, to int64) bool {
+	stretch := g.leases.limits.stretch
+	return to == g.length || to < g.committed && from/stretch != to/stretch
 }
 
 // advance commits what all members have.
@@ -271,10 +290,10 @@ func (g *Group) nudgeOne(s Server, now Instant) {
 		g.sendSync(s, p)
 	case p.phase == aligning:
 		g.send(s, p.align)
-	case p.acked < p.next:
-		p.resent, p.next = p.next, max(p.acked, 0)
+	case p.received < p.next:
+		p.resent, p.next = p.next, p.received
 		g.ship(s, p, now)
-	case p.known < g.committed:
+	case p.acked < p.next, p.known < g.committed:
 		g.sendAppend(s, p, 0)
 	}
 }

@@ -157,13 +157,18 @@ func (v *simVolume) acknowledge(s *sim, c *simCopy, o *simOp) {
 	v.puts++
 	copies := 0
 	for _, x := range s.servers {
-		if other := x.copies[v.index]; other != nil && (other.holds(o) || other.lost || other.gaveUp) {
+		if other := x.copies[v.index]; other != nil && (other.holds(o) && other.keeps(o) || other.lost || other.gaveUp) {
 			copies++
 		}
 	}
 	if copies < v.config.Copies {
 		s.fail("%s v%d: %v is acknowledged with %d copies", c.server.id, v.id, o, copies)
 	}
+}
+
+// keeps reports whether an operation is as durable as the policy promises.
+func (c *simCopy) keeps(o *simOp) bool {
+	return !c.server.sim.plan.sync || o.start+recordSize <= c.synced
 }
 
 // begun checks the log with which a primary begins an epoch (I1).
@@ -388,7 +393,7 @@ func (c *simCopy) describe() string {
 }
 
 func describe(m *Message) string {
-	names := [...]string{"", "config", "hello", "sync", "report", "align", "append", "ack", "gap", "resign", "query"}
+	names := [...]string{"", "config", "hello", "sync", "report", "align", "append", "ack", "gap", "resign", "query", "received"}
 	text := fmt.Sprintf("%s e%d round %d life %d", names[m.Kind], m.Epoch, m.Round, m.Life>>20)
 	if m.Config != nil {
 		text += fmt.Sprintf(" %+v", *m.Config)

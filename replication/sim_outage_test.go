@@ -20,7 +20,7 @@ type outage struct {
 func simPair(seed uint64) (*sim, *simVolume) {
 	s := &sim{rng: rand.New(rand.NewPCG(seed, 0x0a7a6e))}
 	s.plan = simPlan{servers: 3, volumes: 1, sync: true, drift: 0.02, faults: time.Hour, every: time.Hour, rest: true,
-		order: true, think: 20 * time.Millisecond, limits: limits{shipment: 300, window: 1000, near: 100}}
+		order: true, think: 20 * time.Millisecond, limits: limits{stretch: 1000, shipment: 300, window: 1000, near: 100}}
 	for i := range s.plan.servers {
 		for _, links := range []*[][]time.Duration{&s.blocked, &s.slow, &s.pipe} {
 			*links = append(*links, make([]time.Duration, s.plan.servers))

@@ -12,6 +12,7 @@ type simServer struct {
 	index  int
 	id     Server
 	up     bool
+	old    bool // in this life it runs a release that knows neither More nor MsgReceived
 	life   uint64
 	rate   float64 // of its clock
 	base   time.Duration
@@ -39,6 +40,7 @@ type simCopy struct {
 	group      *Group
 	applied    int // offset up to which records are in kv
 	kv         [simKeys]uint32
+	written    bool // since the last sync began
 	syncing    bool
 	pumping    bool
 	resting    bool // the group needs no tick
@@ -58,6 +60,7 @@ func (x *simServer) clock() Instant {
 func (x *simServer) start(fresh bool) {
 	s := x.sim
 	x.up, x.paused, x.broken = true, 0, 0
+	x.old = s.chance(s.plan.old)
 	x.life += 1<<20 + uint64(x.sim.rng.IntN(1000))
 	x.rate = 1 + s.plan.drift*(2*s.rng.Float64()-1)
 	x.base = time.Second + time.Duration(s.rng.Int64N(int64(time.Hour)))
@@ -182,6 +185,7 @@ func (c *simCopy) do(effects []Effect) {
 			return
 		}
 	}
+	c.persist()
 	c.notice()
 }
 
@@ -225,7 +229,7 @@ func (c *simCopy) carryOut(e *Effect) bool {
 		c.log = append(c.log, e.Bytes...)
 		s.logf("%s v%d: write %d..%d", x.id, c.volume.id, e.Offset, c.length())
 		c.group.Whole(int64(wholeRecords(c.length())))
-		c.persist()
+		c.written = true
 	case EffectCut:
 		c.cut(int(e.Offset))
 	case EffectReset:
@@ -267,14 +271,14 @@ func (c *simCopy) cut(to int) {
 
 // persist makes what is written durable, after a while.
 func (c *simCopy) persist() {
-	if c.syncing {
+	if c.syncing || !c.written || c.group.DefersSync() {
 		return
 	}
 	c.syncing = true
 	x := c.server
 	s := x.sim
 	s.on(x, s.upTo(20*time.Millisecond), func() {
-		c.syncing = false
+		c.syncing, c.written = false, false
 		cuts, length := c.group.cuts, c.length()
 		finish := func() {
 			if !s.plan.sync && s.rng.IntN(8) > 0 {
@@ -303,6 +307,9 @@ func (c *simCopy) send(to Server, m Message) {
 	x := c.server
 	s := x.sim
 	y := s.byID(to)
+	if m.Kind == MsgReport && x.old {
+		m.Offset = 0
+	}
 	if m.Kind == MsgAppend {
 		if m.Offset+m.Size > int64(c.length()) || m.Offset < c.origin.Begin() && m.Size > 0 {
 			if c.group.failed {
@@ -332,6 +339,9 @@ func (c *simCopy) send(to Server, m Message) {
 			if s.trace != nil {
 				s.logf("%s <- %s v%d %s", y.id, x.id, v.id, describe(&m))
 			}
+			if m.More && y.old && m.Life == y.life {
+				s.fail("%s v%d: gets a message that it does not know", y.id, v.id)
+			}
 			c.do(c.group.Receive(x.id, m, y.clock()))
 		}})
 	})
@@ -348,6 +358,9 @@ func (c *simCopy) commit(to int) {
 	}
 	if to > c.length() {
 		s.fail("%s v%d: commit %d of a log of %d", c.server.id, v.id, to, c.length())
+	}
+	if s.plan.sync && to > c.synced {
+		s.fail("%s v%d: commit %d of a log that is synced up to %d", c.server.id, v.id, to, c.synced)
 	}
 	to = wholeRecords(to)
 	v.committed(s, c, to)
@@ -463,7 +476,7 @@ func (c *simCopy) propose() {
 	}
 	c.log = append(c.log, batch...)
 	s.logf("%s v%d: propose %d..%d %v", x.id, c.volume.id, offset, c.length(), ops)
-	c.persist()
+	c.written = true
 	c.do(effects)
 	if x.up && s.rng.IntN(2) == 0 {
 		s.on(x, s.upTo(50*time.Millisecond), func() { c.do(c.group.Idle()) })

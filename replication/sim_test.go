@@ -93,6 +93,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		"puts with fewer members than copies": {putBelowCopies: true},
 		"no new log where one was compacted":  {keepOld: true},
 		"acks of what the disk did not take":  {ackUnwritten: true},
+		"received bytes count as durable":     {ackReceived: true},
 		"the first copy becomes the volume":   {takeFirst: true},
 		"epochs that restart":                 {epochsRestart: true},
 		"nobody is waited for":                {awaitNobody: true},

@@ -24,6 +24,7 @@ type simPlan struct {
 	weights          [faultKinds]int
 	loss, dup, late  float64 // of messages
 	between          float64 // probability of a crash between two effects
+	old              float64 // probability that a server starts an older release
 	nap              float64 // probability of a pause after a lease was asked for
 	rest             bool    // groups that are quiet are not called
 	order            bool    // what is not late or twice arrives in order, as over a connection
@@ -258,7 +259,8 @@ func (s *sim) build() {
 		servers: 1 + r.IntN(7), volumes: 1 + r.IntN(4), sync: r.IntN(3) > 0,
 		faults: 8*time.Second + time.Duration(r.Int64N(int64(16*time.Second))), calm: 30 * simLease,
 		every: 200*time.Millisecond + s.upTo(8*time.Second), think: 30*time.Millisecond + s.upTo(400*time.Millisecond),
-		limits: limits{shipment: 5 + r.Int64N(300), window: 50 + r.Int64N(1000), near: r.Int64N(100)},
+		limits: limits{shipment: 5 + r.Int64N(300), window: 50 + r.Int64N(1000), stretch: 50 + r.Int64N(1000), near: r.Int64N(100)},
+		old:    float64(r.IntN(2)) * 0.3,
 	}
 	if r.IntN(2) == 0 {
 		p.servers = 2 + r.IntN(3)
@@ -286,6 +288,9 @@ func (s *sim) build() {
 	p.rest = r.IntN(2) == 0
 	p.order = r.IntN(4) > 0
 	p.vacuum = r.IntN(2) == 0
+	if r.IntN(4) == 0 { // most batches take several messages
+		p.limits.shipment = 8 + r.Int64N(16)
+	}
 	if !p.order { // servers talk over connections: what is out of order is rare, and may take its time
 		p.limits.shipment += p.limits.window / 4
 	}

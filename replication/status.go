@@ -94,7 +94,7 @@ func (g *Group) Status() Status {
 	for _, l := range g.learners {
 		status := LearnerStatus{Server: l}
 		if p := g.progress[l]; p != nil {
-			status.Length = max(p.acked, 0)
+			status.Length = p.received
 		}
 		s.Learners = append(s.Learners, status)
 	}

@@ -118,6 +118,9 @@ func (c *content) coldExtent(key blob.Key, version Version, now time.Time) (offs
 	return offset, record.HeaderSize + int64(size) + record.TrailerLength(version)
 }
 
+// Load brings a range of the log's file into the page cache with few seeks. It is only advice.
+func (v *Volume) Load(offset, length int64) { v.content.Load().load(offset, length) }
+
 // load brings a range of the log into memory, if the file can do that.
 func (c *content) load(offset, length int64) {
 	if file, ok := c.dat.(loader); ok && length > 0 {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"weed/internal/blob"
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/record"
 )
@@ -110,6 +111,19 @@ func (l *Log) Sync() error {
 		}
 	}
 	return l.syncErr
+}
+
+// WriteBack returns when the disk has taken a range of the log, so that the next Sync is short. Like Sync it may be called concurrently.
+// The kernel reports a failed write only once, so the next Sync returns that error.
+func (l *Log) WriteBack(offset, length int64) {
+	l.syncMu.Lock()
+	defer l.syncMu.Unlock()
+	c := l.v.content.Load()
+	if f, ok := c.dat.(vfs.WriteBacker); ok && l.syncErr == nil && l.dirty.Load() {
+		if err := f.WriteBack(max(offset-c.origin.Skipped, 0), length); err != nil {
+			_ = l.syncFailed(err)
+		}
+	}
 }
 
 // Flush writes what the index file lacks of what is published. That bounds how much of the log the next start reads after

@@ -34,6 +34,8 @@ type copies interface {
 	turn(ctx context.Context, id blob.VolumeID, class iosched.Class, bytes int) error
 	// warm reads a range of the log into the page cache.
 	warm(id blob.VolumeID, offset, length int64, of *replication.Origin)
+	// writeBack writes a range of the log from the page cache to the disk.
+	writeBack(id blob.VolumeID, offset, length int64)
 }
 
 // catchUp passes the creation of a copy through the schedulers of both disks. It sits between the groups and the links, because a link also
@@ -90,7 +92,7 @@ func (c *catchUp) Send(to replication.Server, frames ...link.Frame) {
 // classOf returns false for a message that is not part of the bulk of a new copy.
 func (c *catchUp) classOf(r route, m *replication.Message) (iosched.Class, bool) {
 	appends := m.Kind == replication.MsgAppend && m.Size > 0 && m.Offset+farBehindBytes < m.Committed
-	if !appends && (m.Kind != replication.MsgAck || m.Length <= farBehindBytes) {
+	if !appends && (m.Kind != replication.MsgAck && m.Kind != replication.MsgReceived || m.Length <= farBehindBytes) {
 		return 0, false
 	}
 	s, ok := c.copies.standing(r.volume)
@@ -178,8 +180,10 @@ func (c *catchUp) send(ctx context.Context, q *heldFrames, f link.Frame) bool {
 	switch {
 	case waits && m.Size > 0:
 		c.warm(ctx, q, class, m, m.Offset+m.Size)
-	case waits && m.Length > q.acked:
+	case waits && m.Length >= q.acked+int64(class.PieceBytes()):
 		_ = c.copies.turn(ctx, q.volume, class, int(m.Length-q.acked)) // a server that stops sends the frame at once
+		// The disk writes this piece while the next one arrives. Otherwise clients would wait for a sync of all pieces together.
+		defer c.copies.writeBack(q.volume, q.acked, m.Length-q.acked)
 		q.acked = m.Length
 	}
 	c.Links.Send(q.to, f)
@@ -226,6 +230,13 @@ func (l logSource) warm(id blob.VolumeID, offset, length int64, of *replication.
 	if v, ok := l.node.Store.Volume(id); ok {
 		buf := warmBuffers.Get().(*[]byte)
 		defer warmBuffers.Put(buf)
+		v.Load(offset-v.Origin().Skipped, length)
 		_ = l.readOld(v, offset, (*buf)[:length], of) // the link meets the same error when it reads the bytes
+	}
+}
+
+func (l logSource) writeBack(id blob.VolumeID, offset, length int64) {
+	if v, ok := l.node.Store.Volume(id); ok {
+		v.Log().WriteBack(offset, length)
 	}
 }

@@ -22,6 +22,7 @@ type slowCopies struct {
 	sent    []int64 // the offset or the length of each frame
 	classes []iosched.Class
 	warmTo  int64
+	written int64
 }
 
 func (s *slowCopies) standing(blob.VolumeID) (replication.Status, bool) { return s.status, true }
@@ -38,6 +39,12 @@ func (s *slowCopies) warm(_ blob.VolumeID, offset, length int64, _ *replication.
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.warmTo = offset + length
+}
+
+func (s *slowCopies) writeBack(_ blob.VolumeID, _, length int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.written += length
 }
 
 func (s *slowCopies) Send(_ replication.Server, frames ...link.Frame) {
@@ -99,4 +106,17 @@ func TestOnlyANewCopyHoldsItsAcknowledgements(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestNewCopyIsWrittenBackPieceByPiece(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, s := startCatchUp(t, replication.Outside, "a", "b")
+		for mib := range int64(6) {
+			c.Send("a", link.Frame{Volume: 1, Message: replication.Message{Kind: replication.MsgReceived, Length: (20 + mib) << 20}})
+		}
+		s.expect(t, 0, 20, 21, 22, 23)
+		if s.expect(t, time.Minute, 20, 21, 22, 23, 24, 25); s.written != 4<<20 {
+			t.Errorf("%d bytes were written back, want one piece", s.written)
+		}
+	})
 }

@@ -125,8 +125,8 @@ func (d *decoder) volume() blob.VolumeID {
 
 func (d *decoder) message(f *Frame) {
 	m := &f.Message
-	kind, parts := d.head(partConfig | partHistory | partOrigin)
-	m.Kind = replication.Kind(kind)
+	kind, parts := d.head(partConfig | partHistory | partOrigin | partMore)
+	m.Kind, m.More = replication.Kind(kind), parts&partMore != 0
 	p := d.take(messageBytes - 4)
 	if p == nil {
 		return

@@ -31,7 +31,7 @@
 //	body:
 //	  1     u8    a message of a volume
 //	  kind  u8
-//	  parts u8    1: config, 2: history
+//	  parts u8    1: config, 2: history, 4: origin, 8: more bytes follow
 //	  0     u8
 //	  volume u32; epoch, round, life, complete u64; offset, length, committed i64
 //	  config:  uvarint epoch, copies; string primary; uvarint n, n strings members

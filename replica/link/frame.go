@@ -26,6 +26,7 @@ const (
 	partConfig  = 1
 	partHistory = 2
 	partOrigin  = 4
+	partMore    = 8
 	partListed  = 1
 	partGranted = 2
 )
@@ -123,6 +124,9 @@ func appendFields(b []byte, f *Frame) ([]byte, error) {
 	}
 	if m.Origin != nil {
 		parts |= partOrigin
+	}
+	if m.More {
+		parts |= partMore
 	}
 	b = append(b, tagMessage, byte(m.Kind), parts, 0)
 	le := binary.LittleEndian
