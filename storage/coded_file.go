@@ -121,6 +121,15 @@ func (f *codedFile) Size() (int64, error) {
 	return size - HeadBytes(f.code) + f.code.End(), err
 }
 
+// Load implements vfs.Loader.
+func (f *codedFile) Load(offset, length int64) {
+	if offset >= f.code.End() {
+		vfs.Load(f.File, f.place(offset), length)
+	} else if shards := f.shards.Load(); shards != nil {
+		shards.Load(offset, length)
+	}
+}
+
 // Uncache implements vfs.Uncacher for the part of the log that is here.
 func (f *codedFile) Uncache(offset, length int64) error {
 	if cached, ok := f.File.(vfs.Uncacher); ok && offset >= f.code.End() {

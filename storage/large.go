@@ -86,12 +86,12 @@ func (v *Volume) Open(key blob.Key, cookie blob.Cookie) (*Blob, error) {
 	// The header, the attributes and the data come from the disk in one read.
 	c := v.content.Load()
 	offset, length := c.coldExtent(key, v.superblock.Version, v.cfg.Now())
-	c.load(offset, min(length, loadFirstBytes))
+	vfs.Load(c.dat, offset, min(length, loadFirstBytes))
 	b, place, err := v.stat(key, cookie)
 	if err != nil {
 		return nil, err
 	}
-	c.load(offset+loadFirstBytes, min(length, loadMostBytes)-loadFirstBytes)
+	vfs.Load(c.dat, offset+loadFirstBytes, min(length, loadMostBytes)-loadFirstBytes)
 	v.readers.add(reader{dataOffset: b.DataOffset, blob: weak.Make(b)})
 	if now, _, ok := b.content.find(key); !ok || uint32(now/record.Alignment) != place { // deleted or replaced before the reader was known
 		return v.Open(key, cookie)
@@ -119,19 +119,11 @@ func (c *content) coldExtent(key blob.Key, version Version, now time.Time) (offs
 }
 
 // Load brings a range of the log's file into the page cache with few seeks. It is only advice.
-func (v *Volume) Load(offset, length int64) { v.content.Load().load(offset, length) }
+func (v *Volume) Load(offset, length int64) { vfs.Load(v.dat(), offset, length) }
 
-// load brings a range of the log into memory, if the file can do that.
-func (c *content) load(offset, length int64) {
-	if file, ok := c.dat.(loader); ok && length > 0 {
-		file.Load(offset, length)
-	}
-}
-
-// A loader is a file of a watched disk: see disk.FS.
-type loader interface {
-	// Load returns when a range is in memory, or can't be read.
-	Load(offset, length int64)
+// Preload is vfs.Pass.Preload for the log's file.
+func (v *Volume) Preload(p vfs.Pass, offset, length int64) error {
+	return p.Preload(v.dat(), offset, length)
 }
 
 // Stat is Open without the look at the data: Checksum is the stored one. Errors are those of Get.

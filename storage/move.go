@@ -154,7 +154,7 @@ func (m *Move) copy(ext string, offset, end int64, turn func(dir string, n int) 
 		return err
 	}
 	buf := make([]byte, min(moveChunkBytes, max(end-offset, 0)))
-	behind := vfs.WriteBehind{File: to, From: offset, Turn: func(n int) error { return turn(m.to.Dir, n) }}
+	behind := vfs.WriteBehind{File: to, From: offset, Runs: vfs.InTurns(func(n int) error { return turn(m.to.Dir, n) })}
 	for ; offset < end && err == nil; offset += moveChunkBytes {
 		chunk := buf[:min(moveChunkBytes, end-offset)]
 		if err = errors.Join(turn(m.v.Directory(), len(chunk)), read(chunk, offset)); err == nil {

@@ -52,13 +52,17 @@ func (o locked) Compact(reached func(int64, int64) error) (storage.Compacted, er
 // writer gives a replica.Volume the words of the tests.
 type writer struct{ *replica.Volume }
 
+func optionsOf(o storage.CompactOptions) upkeep.CompactOptions {
+	return upkeep.CompactOptions{Pace: o.Pace, Turn: o.Turn, AsOf: o.AsOf, Follow: o.Follow, InPlace: o.InPlace}
+}
+
 func (w writer) Compact(o storage.CompactOptions) (storage.Compacted, error) {
-	done, err := w.Keeper.Compact(upkeep.CompactOptions(o))
+	done, err := w.Keeper.Compact(optionsOf(o))
 	return storage.Compacted(done), err
 }
 
 func (w writer) Survey(o storage.CompactOptions) (storage.Origin, error) {
-	return w.Keeper.Survey(upkeep.CompactOptions(o))
+	return w.Keeper.Survey(optionsOf(o))
 }
 
 func (w writer) Scrub(end int64, pace storage.Pace, found func(storage.Damage) bool, reached func(int64)) error {

@@ -88,7 +88,12 @@ func (s *Successor) create() (err error) {
 }
 
 // WriteBehind has the new log written to the disk while it grows, up to the first Sync. turn is called before each piece, and may be nil.
-func (s *Successor) WriteBehind(turn Pace) { s.behind = &vfs.WriteBehind{File: s.idx.Dat, Turn: turn} }
+func (s *Successor) WriteBehind(turn Pace) { s.WriteInRuns(vfs.InTurns(turn)) }
+
+// WriteInRuns is WriteBehind with a scheduler that chooses the pieces.
+func (s *Successor) WriteInRuns(runs vfs.Runs) {
+	s.behind = &vfs.WriteBehind{File: s.idx.Dat, Runs: runs}
+}
 
 // End returns the length of the new log.
 func (s *Successor) End() int64 { return s.end }

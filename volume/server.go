@@ -103,6 +103,9 @@ func (s *Server) assemble() {
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
 	s.node.OldLogs = func(id blob.VolumeID) []vfs.File { return s.disks.Load().OldLogs(id) }
 	s.node.AnyDiskOut = func() bool { return s.disks.Load().AnyOut() }
+	s.node.Runs = func(ctx context.Context, dir string, class iosched.Class) vfs.Runs {
+		return s.disks.Load().Runs(ctx, dir, class)
+	}
 	s.node.Turn = func(ctx context.Context, dir string, class iosched.Class, bytes int) error {
 		return s.disks.Load().Turn(ctx, dir, class, bytes)
 	}

@@ -26,6 +26,7 @@ type floor struct {
 // Imports point down; neighbours never meet; servers meet over client and wire structs.
 var floors = []floor{
 	{packages: "internal/blob"},
+	{packages: "internal/crcmath"},
 	{packages: "internal/disk/vfs"},
 	{packages: "internal/wire"},
 	{packages: "internal/arch"},
@@ -66,7 +67,7 @@ var floors = []floor{
 		tests: []string{"client", "internal/..."}},
 	// The judgement of health reads what clients of the masters get.
 	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/wire"}},
-	{packages: "internal/erasure", may: []string{"internal/blob", "internal/disk/vfs"}},
+	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),
 	subject("task"),

@@ -89,6 +89,9 @@ func (d *dataFile) Load(offset, length int64) {
 	}
 }
 
+// Cached is for vfs.Cached.
+func (d *dataFile) Cached(offset, length int64) bool { return vfs.Cached(d.File, offset, length) }
+
 func (d *dataFile) loadInTurn(offset, length int64) {
 	w := d.watch
 	if !w.acquire(w.cold.queued) {

@@ -1,9 +1,10 @@
 package erasure
 
 import (
-	"fmt"
 	"hash/crc32"
 	"io"
+
+	"weed/internal/crcmath"
 )
 
 // uncutBytes is the size up to which a record stays in one piece, and so takes one read. A larger record is cut where the pieces
@@ -29,27 +30,31 @@ func (c *Code) Add(begin, end int64) {
 	}
 }
 
-// Sum completes a code after the last Add: it reads the log, and notes the checksum of each piece. The error is ErrDamaged if the
-// log is not what its compaction wrote.
-func (c *Code) Sum(log io.ReaderAt) error {
+// Sum completes a code after the last Add: it notes the checksum of each piece. With the trail of the log's compaction it reads only
+// around the cuts. With nil it reads the whole log. The error is ErrDamaged if what it reads is not what the compaction has left.
+func (c *Code) Sum(log io.ReaderAt, trail *Trail) error {
 	if err := c.Check(); err != nil {
 		return err
 	}
-	buf := takeBuffer()
-	defer buffers.Put(buf)
-	whole := uint32(0)
-	for i := range c.Pieces {
-		piece, at := &c.Pieces[i], c.PieceAt(i)
-		for offset := int64(0); offset < piece.Bytes; offset += ChunkBytes {
-			b := buf[:min(ChunkBytes, piece.Bytes-offset)]
-			if n, err := log.ReadAt(b, at+offset); n < len(b) {
-				return err
-			}
-			piece.Sum, whole = crc32.Update(piece.Sum, castagnoli, b), crc32.Update(whole, castagnoli, b)
+	compacted := io.NewSectionReader(log, c.Begin, c.End()-c.Begin)
+	if trail == nil {
+		trail = NewTrail(compacted.Size())
+		if err := eachChunk(compacted, 0, compacted.Size(), trail.Add); err != nil {
+			return err
 		}
 	}
-	if whole != c.Origin.Sum {
-		return fmt.Errorf("the log is %w: it has changed since its compaction", ErrDamaged)
+	if trail.sum != c.Origin.Sum || trail.length != compacted.Size() {
+		return errChanged
+	}
+	field, end, before := crcmath.New(32, crc32.Castagnoli), int64(0), uint32(0)
+	for i := range c.Pieces {
+		piece := &c.Pieces[i]
+		end += piece.Bytes
+		sum, err := trail.sumUpTo(compacted, end)
+		if err != nil {
+			return err
+		}
+		piece.Sum, before = sum^uint32(field.Times(field.Shift(piece.Bytes), uint64(before))), sum
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (c *coded) Read(_ string, id ShardID, p []byte, offset int64) error {
 		return errors.New("down")
 	}
 	c.reads.Add(1)
-	return c.shelf.Read(id, p, offset, false)
+	return c.shelf.Read(id, p, offset)
 }
 
 func openShelf(t *testing.T, disk *vfs.Mem) *Shelf {
@@ -71,7 +71,7 @@ func planned(t *testing.T, s Scheme, lengths ...int) *coded {
 	for i, end := range c.ends {
 		code.Add(end-int64(lengths[i]), end)
 	}
-	must(t, code.Sum(bytes.NewReader(c.log)))
+	must(t, code.Sum(bytes.NewReader(c.log), nil))
 	c.Reader, c.shelf = &Reader{Code: code, Network: c}, openShelf(t, c.disk)
 	for number := range s.Shards() {
 		c.Holders = append(c.Holders, fmt.Sprint(number))
@@ -240,7 +240,7 @@ func TestProofBlamesDataBeforeParity(t *testing.T) {
 	if err := c.shelf.Build("/", c.Code, 1, c.source(1), nil); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a changed source: %v", err)
 	}
-	if err := planned(t, Scheme{2, 1}, 9000, 9000).Sum(bytes.NewReader(c.log)); !errors.Is(err, ErrDamaged) {
+	if err := planned(t, Scheme{2, 1}, 9000, 9000).Sum(bytes.NewReader(c.log), nil); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a changed log: %v", err)
 	}
 	must(t, c.shelf.Build("/", &forged, 1, c.source(1), nil))
@@ -281,7 +281,7 @@ func TestBuildIsAtomic(t *testing.T) {
 func TestRemovedFileIsNoticed(t *testing.T) {
 	c := encoded(t, Scheme{2, 1}, 9000, 9000)
 	must(t, errors.Join(c.disk.Remove("/"+c.Shard(1).fileName()), c.disk.Remove("/"+c.Shard(2).fileName())))
-	if err := c.shelf.Read(c.Shard(2), make([]byte, 1), 0, true); !errors.Is(err, ErrDamaged) || !slices.Equal(c.damaged(), []int{2}) {
+	if err := c.shelf.ReadInPass(c.Shard(2), make([]byte, 1), 0, vfs.InTurns(nil), true); !errors.Is(err, ErrDamaged) || !slices.Equal(c.damaged(), []int{2}) {
 		t.Errorf("a proof: %v; marked: %v", err, c.damaged())
 	}
 	if c.shelf.CheckNames(); !slices.Equal(c.damaged(), []int{1, 2}) {
@@ -294,7 +294,7 @@ func TestRemovedFileIsNoticed(t *testing.T) {
 
 func TestReadBeyondAShardIsNoDamage(t *testing.T) {
 	c := encoded(t, Scheme{2, 1}, 9000, 9000)
-	if err := c.shelf.Read(c.Shard(0), make([]byte, 2), 8999, false); !errors.Is(err, ErrNoShard) || c.damaged() != nil {
+	if err := c.shelf.Read(c.Shard(0), make([]byte, 2), 8999); !errors.Is(err, ErrNoShard) || c.damaged() != nil {
 		t.Errorf("%v; marked: %v", err, c.damaged())
 	}
 }

@@ -49,6 +49,7 @@ func (s Scheme) codec() (reedsolomon.Encoder, error) {
 // ReadLog fills p with bytes of the log's file, which lie between Begin and End. The error is ErrLost. It comes with all bytes
 // before the first lost block, because a scan reads far beyond the record that it needs.
 func (r *Reader) ReadLog(p []byte, offset int64) (read int, err error) {
+	r.Load(offset, int64(len(p)))
 	offset -= r.Begin
 	for number, most := 0, int64(ChunkBytes); read < len(p); {
 		left := r.Pieces[number].Bytes - offset
@@ -125,13 +126,12 @@ func (r *Reader) Compute(number int, p []byte, offset int64) error {
 			parts[i] = rows[i][:0] // missing, with memory for the result
 		}
 	}
-	if number < r.Data {
-		wanted := make([]bool, r.Data)
-		wanted[number] = true
-		err = codec.ReconstructSome(parts, wanted)
-	} else {
-		err = codec.Reconstruct(parts)
+	// Parity is computed from all data shards.
+	wanted := make([]bool, r.Shards())
+	for i := range wanted {
+		wanted[i] = i == number || number >= r.Data && i < r.Data
 	}
+	err = codec.ReconstructSome(parts, wanted)
 	copy(p, parts[number])
 	return err
 }

@@ -16,7 +16,7 @@ func TestDeletedShardKeepsItsBadSector(t *testing.T) {
 	id := c.Shard(0)
 	must(t, shelf.Build("/d", c.Code, 0, c.source(0), nil))
 	must(t, disk.Spoil("/d/"+id.fileName(), 0, vfs.BadSector{Stays: true}))
-	if err := shelf.Read(id, make([]byte, 1), 0, true); err == nil {
+	if err := shelf.ReadInPass(id, make([]byte, 1), 0, vfs.InTurns(nil), true); err == nil {
 		t.Error("a proof passes with an unreadable header")
 	}
 	must(t, shelf.Delete(id))

@@ -73,8 +73,8 @@ type sectorError struct {
 
 func (e *sectorError) Unwrap() error { return e.error }
 
-// readShard fills p from a shard's file, with one read. cold bypasses the page cache. The error is ErrDamaged, errRange or the disk's.
-func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error {
+// readShard fills p from a shard's file, with one read. The error is ErrDamaged, errRange or the disk's.
+func readShard(f vfs.File, id ShardID, p []byte, offset int64) error {
 	if offset < 0 || offset > maxLogBytes || len(p) > ChunkBytes {
 		return errRange
 	}
@@ -85,11 +85,6 @@ func readShard(f vfs.File, id ShardID, p []byte, offset int64, cold bool) error 
 	defer buffers.Put(buf)
 	block, skip := offset/contentBytes, int(offset%contentBytes)
 	b, at := buf[:(skip+len(p)+contentBytes-1)/contentBytes*blockBytes], HeaderBytes+block*blockBytes
-	if cached, ok := f.(vfs.Uncacher); ok && cold {
-		length := int64(len(b))
-		_ = cached.Uncache(at, length) // it is advice: where it is not taken, the bytes are still checked
-		defer func() { _ = cached.Uncache(at, length) }()
-	}
 	n, err := f.ReadAt(b, at)
 	if vfs.IsUnreadable(err) {
 		return &sectorError{err, vfs.PageOf(at + int64(n))}
@@ -140,11 +135,11 @@ func (b *blocks) read(p []byte, offset int64) error {
 }
 
 // writeShard writes a shard's file, durably. A data shard must have the checksum of its piece: the error is ErrDamaged otherwise.
-func writeShard(f vfs.File, h *Header, from *blocks, turn func(n int) error) error {
+func writeShard(f vfs.File, h *Header, from *blocks, runs vfs.Runs) error {
 	if _, err := f.WriteAt(h.Bytes(), 0); err != nil {
 		return err
 	}
-	behind := vfs.WriteBehind{File: f, Turn: turn}
+	behind := vfs.WriteBehind{File: f, Runs: runs}
 	defer func() { _ = behind.Wait() }() // after an error
 	in, out := takeBuffer(), takeBuffer()
 	defer buffers.Put(in)

@@ -139,19 +139,15 @@ func (s *Shelf) Drop(dir string) {
 	}
 }
 
-// Move copies a shard into another directory, with all checks of a read, and then removes the old file. readTurn and
-// writeTurn are called before the two disks take so many bytes.
-func (s *Shelf) Move(id ShardID, dir string, readTurn, writeTurn func(n int) error) error {
+// Move copies a shard into another directory, with all checks of a read, and then removes the old file.
+func (s *Shelf) Move(id ShardID, dir string, reads, writes vfs.Runs) error {
 	sh := s.find(id)
 	if sh == nil || sh.code == nil {
 		return fmt.Errorf("%s: %w", id, ErrNoShard)
 	}
 	return s.Build(dir, sh.code, id.Number, func(p []byte, offset int64) error {
-		if err := readTurn(len(p)); err != nil {
-			return err
-		}
-		return s.Read(id, p, offset, false)
-	}, writeTurn)
+		return s.ReadInPass(id, p, offset, reads, false)
+	}, writes)
 }
 
 // DirOf returns the directory of a shard, "" if the shard is not here.
@@ -162,12 +158,11 @@ func (s *Shelf) DirOf(id ShardID) string {
 	return ""
 }
 
-// Prefetch begins to read a range of a shard into the page cache.
-func (s *Shelf) Prefetch(id ShardID, offset, length int64) {
-	if sh := s.find(id); sh != nil {
-		if p, ok := sh.file.(vfs.Prefetcher); ok {
-			p.Prefetch(FileBytes(offset), FileBytes(offset+length)-FileBytes(offset))
-		}
+// Load brings a range of a shard into the page cache, with one seek.
+func (s *Shelf) Load(id ShardID, offset, length int64) {
+	if sh := s.find(id); sh != nil && offset < sh.bytes {
+		at := FileBytes(offset - offset%contentBytes)
+		vfs.Load(sh.file, at, min(FileBytes(offset+length), sh.bytes)-at)
 	}
 }
 
@@ -240,15 +235,22 @@ func (s *Shelf) Code(volume blob.VolumeID, id uint64) *Code {
 	return nil
 }
 
-// Read fills p, of at most ChunkBytes, with checked bytes of a shard. A shard that fails is marked as damaged. cold is for a proof: it
-// bypasses the page cache, and fails at the start of a shard with any known damage. Errors: ErrNoShard, ErrDamaged, or the disk's.
-func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
+// ReadInPass is Read for a job that goes through a whole shard. cold is for a proof: its bytes come from the disk, and do not stay in the
+// page cache. It fails at the start of a shard with any known damage.
+func (s *Shelf) ReadInPass(id ShardID, p []byte, offset int64, runs vfs.Runs, cold bool) error {
 	sh := s.find(id)
-	if sh == nil {
+	if sh == nil || offset > maxLogBytes {
 		return fmt.Errorf("%s: %w", id, ErrNoShard)
 	}
+	at := FileBytes(offset)
+	length := FileBytes(offset+int64(len(p))) - at
 	if cold && offset == 0 {
-		vfs.Uncache(sh.file, 0, HeaderBytes)
+		vfs.Uncache(sh.file, 0, 0) // whatever the cache gets from now on has come from the disk
+	}
+	if err := (vfs.Pass{Begin: HeaderBytes, End: sh.bytes, Runs: runs}).Preload(sh.file, at, length); err != nil {
+		return err
+	}
+	if cold && offset == 0 {
 		if _, err := ReadHeader(sh.file); errors.Is(err, ErrDamaged) {
 			s.mark(sh, err)
 		} else if vfs.IsUnreadable(err) {
@@ -258,9 +260,22 @@ func (s *Shelf) Read(id ShardID, p []byte, offset int64, cold bool) error {
 			return fmt.Errorf("%s is %w", id, ErrDamaged)
 		}
 	}
+	if cold {
+		defer vfs.Uncache(sh.file, at, length)
+	}
+	return s.Read(id, p, offset)
+}
+
+// Read fills p, of at most ChunkBytes, with checked bytes of a shard. A shard that fails is marked as damaged.
+// Errors: ErrNoShard, ErrDamaged, or the disk's.
+func (s *Shelf) Read(id ShardID, p []byte, offset int64) error {
+	sh := s.find(id)
+	if sh == nil {
+		return fmt.Errorf("%s: %w", id, ErrNoShard)
+	}
 	err := errRange
 	if sh.code == nil || offset <= sh.code.ShardBytes(id.Number)-int64(len(p)) {
-		err = readShard(sh.file, id, p, offset, cold)
+		err = readShard(sh.file, id, p, offset)
 	}
 	switch {
 	case err == nil:
@@ -323,19 +338,19 @@ func (s *Shelf) mark(sh *shard, why error) {
 }
 
 // Build writes a shard into a directory. The file gets its name when it is whole and durable, and then replaces an older one.
-// turn is vfs.WriteBehind.Turn.
-func (s *Shelf) Build(dir string, code *Code, number int, from Source, turn func(n int) error) error {
-	return s.build(dir, code, number, &blocks{from: from}, turn)
+// runs is vfs.WriteBehind.Runs.
+func (s *Shelf) Build(dir string, code *Code, number int, from Source, runs vfs.Runs) error {
+	return s.build(dir, code, number, &blocks{from: from}, runs)
 }
 
 // BuildPartial is Build that goes on without a few blocks for which the source has ErrLost. Such a shard counts as damaged, also after
 // a restart. Its other blocks protect their blobs.
-func (s *Shelf) BuildPartial(dir string, code *Code, number int, from Source, turn func(n int) error) error {
+func (s *Shelf) BuildPartial(dir string, code *Code, number int, from Source, runs vfs.Runs) error {
 	most := min(maxLostBlocks, int(code.ShardBytes(number)/contentBytes/2))
-	return s.build(dir, code, number, &blocks{from: from, mayLose: most}, turn)
+	return s.build(dir, code, number, &blocks{from: from, mayLose: most}, runs)
 }
 
-func (s *Shelf) build(dir string, code *Code, number int, from *blocks, turn func(n int) error) error {
+func (s *Shelf) build(dir string, code *Code, number int, from *blocks, runs vfs.Runs) error {
 	id := code.Shard(number)
 	if !s.setBuilding(id, true) {
 		return fmt.Errorf("%s is being built already", id)
@@ -346,7 +361,7 @@ func (s *Shelf) build(dir string, code *Code, number int, from *blocks, turn fun
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(writeShard(file, &Header{*code, number}, from, turn), file.Close()); err == nil {
+	if err = errors.Join(writeShard(file, &Header{*code, number}, from, runs), file.Close()); err == nil {
 		err = s.publish(id, name)
 	}
 	if err != nil {
@@ -471,5 +486,5 @@ func (d Directory) Read(_ string, id ShardID, p []byte, offset int64) error {
 		return err
 	}
 	defer file.Close()
-	return readShard(file, id, p, offset, false)
+	return readShard(file, id, p, offset)
 }

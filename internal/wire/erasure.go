@@ -11,7 +11,8 @@ const (
 	// master repeats the order while the status says Running. A step that nobody asks about any more is canceled.
 	PathErasure = "/internal/erasure/step"
 	// PathShard reads a shard: GET ?volumeId=&code=&number=&offset=&length= -> the bytes, which match their checksums. With &cold=1
-	// they come from the disk, not from the page cache.
+	// they come from the disk, not from the page cache. With &load= the server first brings so many bytes into its page cache, which releases
+	// up to 0.5.0 ignore. With &feed=1 the bytes come from the plain copy of the server that has planned the code.
 	PathShard = "/internal/erasure/shard"
 	// PathCode describes a code: GET ?volumeId=&code= -> erasure.Code.
 	PathCode = "/internal/erasure/code"
@@ -67,6 +68,8 @@ type ErasureOrder struct {
 	Reserve bool `json:"reserve,omitempty"`
 	// Partial lets StepBuild leave out a few blocks that no shards can give. The shard is then listed as damaged. Releases up to 0.5.0 ignore it.
 	Partial bool `json:"partial,omitempty"`
+	// Fed says that all holders get this StepBuild at the same time, and that Source serves every shard. It needs servers with Shards.Feeds.
+	Fed bool `json:"fed,omitempty"`
 	// Class is the iosched.Class of the step, "" for the lowest. Releases up to 0.4.0 ignore it.
 	Class string `json:"class,omitempty"`
 
@@ -87,6 +90,7 @@ type ErasureStatus struct {
 type Shards struct {
 	Hash   uint64  `json:"hash"`
 	Shards []Shard `json:"shards"`
+	Feeds  bool    `json:"feeds,omitempty"` // the server knows ErasureOrder.Fed, unlike releases up to 0.5.0
 }
 
 // Shard describes a shard file.

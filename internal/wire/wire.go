@@ -390,6 +390,10 @@ type VacuumVolume struct {
 	Survey bool `json:"survey,omitempty"`
 	// InPlace lets a copy without garbage keep its file. Releases up to 0.4.0 ignore it.
 	InPlace bool `json:"inPlace,omitempty"`
+	// KeepBytes is how much garbage that file may have. It must be 0 unless all copies are on servers with Shards.Feeds.
+	KeepBytes int64 `json:"keepBytes,omitempty"`
+	// Records is from the status of the survey to Follow. Releases up to 0.5.0 ignore it.
+	Records uint64 `json:"records,omitempty"`
 	// Class is the iosched.Class of the work, "" for the lowest. Releases up to 0.4.0 ignore it.
 	Class string `json:"class,omitempty"`
 }
@@ -410,6 +414,8 @@ type VacuumStatus struct {
 	Origin  Origin `json:"origin"`          // of the log now
 	// Planned is what a compaction would make of the log, which copies may follow; nil if the revision is another one.
 	Planned *Origin `json:"planned,omitempty"`
+	// Records lets other copies follow without reading their logs: see upkeep.CompactOptions.
+	Records uint64 `json:"records,omitempty"`
 }
 
 // DeleteVolume orders a volume's files away. Collection must match, so that a stale order cannot remove a

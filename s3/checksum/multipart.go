@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weed/internal/crcmath"
 	"weed/s3/s3err"
 )
 
@@ -66,13 +67,13 @@ func (a Algorithm) Combine(t Type, parts []Part) string {
 // join computes the CRC of parts that follow each other. Behind the first, each part moves the CRC so far on by its
 // length: a multiplication by x to the power of its bits, modulo the polynomial.
 func (a Algorithm) join(parts []Part) []byte {
-	field := gf2{top: 1 << (table[a].width - 1), poly: table[a].poly}
-	crc, size, shift := uint64(0), int64(0), field.top // x to the power of 0
+	field := crcmath.New(int(table[a].width), table[a].poly)
+	crc, size, shift := uint64(0), int64(0), field.Shift(0)
 	for _, p := range parts {
 		if p.Size != size { // parts but for the last are mostly of one size
-			size, shift = p.Size, field.power(uint64(p.Size)*8)
+			size, shift = p.Size, field.Shift(p.Size)
 		}
-		crc = field.times(shift, crc) ^ number(p.Sum)
+		crc = field.Times(shift, crc) ^ number(p.Sum)
 	}
 	sum := binary.BigEndian.AppendUint64(nil, crc)
 	return sum[8-a.Size():]
@@ -83,36 +84,6 @@ func number(sum []byte) (n uint64) {
 		n = n<<8 | uint64(b)
 	}
 	return n
-}
-
-// gf2 computes with polynomials over bits, the highest power in the lowest bit, as CRCs have them.
-type gf2 struct{ top, poly uint64 }
-
-func (f gf2) times(a, b uint64) (product uint64) {
-	for bit := f.top; a != 0; bit >>= 1 {
-		if a&bit != 0 {
-			product ^= b
-			a &^= bit
-		}
-		carry := b & 1
-		b >>= 1
-		if carry != 0 {
-			b ^= f.poly
-		}
-	}
-	return product
-}
-
-// power returns x to the power of n.
-func (f gf2) power(n uint64) uint64 {
-	result, square := f.top, f.top>>1
-	for ; n > 0; n >>= 1 {
-		if n&1 != 0 {
-			result = f.times(square, result)
-		}
-		square = f.times(square, square)
-	}
-	return result
 }
 
 // ETag returns the entity tag of a plain upload, without quotes.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"weed/internal/disk/vfs"
+	"weed/internal/erasure"
 	"weed/storage"
 	"weed/storage/idxfile"
 )
@@ -17,6 +19,8 @@ type CompactOptions struct {
 	// Turn is called before the disk reads or writes so many bytes below the floor, also concurrently. It may be nil. Its error ends the
 	// compaction.
 	Turn storage.Pace
+	// Runs takes the place of Turn where the log is read or written without gaps. It may be nil.
+	Runs vfs.Runs
 	// AsOf leaves out what has expired by then, by its append time; zero keeps it. What an earlier compaction has left
 	// out stays out.
 	AsOf time.Time
@@ -25,6 +29,10 @@ type CompactOptions struct {
 	Follow *storage.Origin
 	// InPlace lets a new compaction keep a log that has no garbage. The log is still checked, and gets a new Origin of the same revision.
 	InPlace bool
+	// KeepBytes is how much garbage such a log may have. Releases up to 0.5.0 can't follow a compaction that keeps any.
+	KeepBytes int64
+	// Records is Keeper.SurveyedRecords of the copy to Follow. A copy whose index files list the same records does not read its log.
+	Records uint64
 }
 
 // Compacted tells what a compaction has done. Lengths are in bytes, of the log's file.
@@ -49,6 +57,9 @@ type Compacted struct {
 func (k *Keeper) Compact(o CompactOptions) (Compacted, error) {
 	x := compaction{Keeper: k, options: o}
 	err := x.run(x.compact)
+	if err == nil && x.trail != nil {
+		k.surveyed.Store(&survey{planned: x.origin, from: x.from.Origin, trail: x.trail})
+	}
 	x.done.Origin, x.done.Revision = x.origin, x.origin.Revision
 	return x.done, k.failed("compact", err)
 }
@@ -59,12 +70,13 @@ func (k *Keeper) Compact(o CompactOptions) (Compacted, error) {
 func (k *Keeper) Survey(o CompactOptions) (storage.Origin, error) {
 	x := compaction{Keeper: k, options: o}
 	err := x.run(func() error {
+		k.surveyed.Store(nil)
 		inPlace, err := x.checkInPlace()
 		if !inPlace && err == nil {
 			return x.copyLive()
 		}
 		if err == nil {
-			k.surveyed = survey{x.from.Origin, x.origin}
+			k.surveyed.Store(&survey{x.from.Origin, x.origin, x.records, x.trail})
 		}
 		return err
 	})
@@ -87,6 +99,8 @@ type compaction struct {
 	to      *storage.Successor   // nil in a survey
 	origin  storage.Origin       // of to
 	read    int64                // file offset in from: the floor, and later where the copying has come to
+	trail   *erasure.Trail       // of to, below the floor; nil if the log was not read
+	records uint64               // see sumRecords
 	noRoom  *storage.NoRoomError // nil if the copy fits without holes
 	done    Compacted
 }
@@ -96,6 +110,9 @@ func (x *compaction) run(work func() error) error {
 		return storage.ErrCompacting
 	}
 	defer x.compacting.Unlock()
+	if x.options.Runs == nil {
+		x.options.Runs = vfs.InTurns(x.options.Turn)
+	}
 	if err := x.v.Compactable(); err != nil && !errors.As(err, &x.noRoom) {
 		return err
 	}
@@ -172,7 +189,7 @@ func (x *compaction) compact() (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, x.to.Close()) }()
-	x.to.WriteBehind(x.options.Turn)
+	x.to.WriteInRuns(x.options.Runs)
 	if err := cmp.Or(x.copyLive(), x.compare()); err != nil {
 		return err
 	}

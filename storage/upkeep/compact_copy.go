@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/erasure"
 	"weed/storage"
 	"weed/storage/idxfile"
 	"weed/storage/index"
@@ -51,6 +52,14 @@ func (f inTurns) ReadAt(p []byte, offset int64) (int, error) {
 	return f.File.ReadAt(p, offset)
 }
 
+// wideWindowBytes holds the record of a chunk of the default size. A record that is longer than the window is read twice.
+const wideWindowBytes = 4<<20 + 64<<10
+
+// hasExpired judges the record that was just checked.
+func (x *compaction) hasExpired(scanner *record.Scanner, r record.Record) bool {
+	return x.origin.AsOf != 0 && r.Size > 0 && x.v.ExpiredAt(&scanner.Needle, time.Unix(0, x.origin.AsOf))
+}
+
 // copyLive copies the needles that are live at the floor and have not expired, in order. That completes x.origin.
 func (x *compaction) copyLive() error {
 	live, err := x.liveAtFloor()
@@ -58,6 +67,10 @@ func (x *compaction) copyLive() error {
 		return err
 	}
 	scanner := record.NewScanner(inTurns{x.from.Dat, x.options.Turn}, x.from.Super.Version, x.read)
+	if _, coded := x.v.Coding(); coded {
+		scanner.Window = make([]byte, min(wideWindowBytes, x.read))
+	}
+	x.trail = erasure.NewTrail(x.read)
 	x.origin.Sum, x.origin.Skipped = 0, max(x.origin.Floor-x.from.Super.Length(), 0)
 	for key, loc := range live.ByOffset(0, uint64(x.read/record.Alignment)) {
 		e := idxfile.Entry{Key: key, Offset: loc.Offset, Size: int32(loc.Size)}
@@ -65,7 +78,7 @@ func (x *compaction) copyLive() error {
 		if err != nil || verdict != record.Good || !e.Matches(r.Header) {
 			return x.damaged(e.At(), err)
 		}
-		if x.origin.AsOf != 0 && r.Size > 0 && x.v.ExpiredAt(&scanner.Needle, time.Unix(0, x.origin.AsOf)) {
+		if x.hasExpired(scanner, r) {
 			continue
 		}
 		x.origin.Skipped -= r.Length
@@ -121,7 +134,8 @@ func (x *compaction) copyRecord(scanner *record.Scanner, r record.Record, e idxf
 			return err
 		}
 		if r.Offset < x.read { // below the floor
-			x.origin.Sum = record.UpdateChecksum(x.origin.Sum, b)
+			x.trail.Add(b)
+			x.origin.Sum = x.trail.Sum()
 		}
 		offset += int64(len(b))
 	}

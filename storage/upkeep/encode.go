@@ -10,7 +10,8 @@ import (
 	"weed/storage/record"
 )
 
-// Plan checks the compacted part of a plain log, and decides where a scheme cuts it. It reads the disk, and writes nothing.
+// Plan decides where a scheme cuts the compacted part of a plain log, and writes nothing. The first plan after a compaction that has read
+// this log trusts that reading. Any other plan checks the log on the disk, because damage may be why an encoding is tried again.
 //
 // Errors: erasure.ErrDamaged, *storage.CorruptError, storage.ErrNotThere, storage.ErrClosed, that of pace, or the disk's.
 func (k *Keeper) Plan(id uint64, scheme erasure.Scheme, pace storage.Pace) (*erasure.Code, error) {
@@ -26,8 +27,12 @@ func (k *Keeper) Plan(id uint64, scheme erasure.Scheme, pace storage.Pace) (*era
 	if err == nil {
 		err = compactedEntries(from, func(e idxfile.Entry) { code.Add(e.At(), e.End(from.Super.Version)) })
 	}
+	var trail *erasure.Trail
+	if s := k.surveyed.Swap(nil); s != nil && s.planned == from.Origin {
+		trail = s.trail
+	}
 	if err == nil {
-		err = code.Sum(&record.ColdFile{File: from.Dat, Pace: pace})
+		err = code.Sum(&record.ColdFile{File: from.Dat, Pace: pace}, trail)
 	}
 	return code, k.failed("encode", err)
 }

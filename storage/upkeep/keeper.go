@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io/fs"
 	"sync"
+	"sync/atomic"
 
 	"weed/storage"
 	"weed/storage/record"
@@ -20,7 +21,7 @@ type Keeper struct {
 	exclusive  func(func(*storage.Log) error) error
 	mayCompact func(floor int64) error
 	compacting sync.Mutex // held by Compact and Survey
-	surveyed   survey     // guarded by compacting
+	surveyed   atomic.Pointer[survey]
 }
 
 // New returns the Keeper of a volume.

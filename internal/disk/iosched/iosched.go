@@ -4,10 +4,12 @@
 // higher class wants the disk. So clients come first, and an idle disk works at full speed. A disk that stays busy still gives each class
 // its share.
 //
+// A job that goes through a whole file calls Run instead, so that jobs take turns after several pieces, and not after each piece.
+//
 // Invariants:
 //   - Clients never wait in this package, and do not call it. Every call in flight that a waiter sees counts as a client's call.
 //   - Nothing is held between two calls of Wait. A job that is stuck in the network or in the disk holds up no other job.
-//   - Wait returns within maxWait, whatever the disk does.
+//   - Wait returns within maxWait, whatever the disk does. A run waits for other runs for maxQueue at most.
 package iosched
 
 import (
@@ -50,6 +52,8 @@ const (
 	slowestRate = 150 << 20
 	// maxWait is well below the time after which a primary sends unacknowledged bytes again.
 	maxWait = 250 * time.Millisecond
+	// maxQueue is enough for the runs of about 30 jobs on an idle disk.
+	maxQueue = 2 * time.Second
 	// lookEvery is how often a waiter looks at the disk.
 	lookEvery = time.Millisecond
 	// linger is how long a class keeps lower classes away after its piece has started. It covers the job's round trips over the network.
@@ -61,7 +65,8 @@ const (
 
 // Scheduler schedules the background work of one disk. Its methods may be called concurrently.
 type Scheduler struct {
-	busy func() bool
+	busy    func() bool
+	running [classes]chan struct{} // semaphores of Run
 
 	mu      sync.Mutex // guards classes
 	classes [classes]class
@@ -76,7 +81,32 @@ type class struct {
 }
 
 // New returns the scheduler of a disk. busy reports whether any call to the disk is in flight, and must not block.
-func New(busy func() bool) *Scheduler { return &Scheduler{busy: busy} }
+func New(busy func() bool) *Scheduler {
+	s := &Scheduler{busy: busy}
+	for c := range s.running {
+		s.running[c] = make(chan struct{}, 1)
+	}
+	return s
+}
+
+// Run calls do for each piece of a range of a file, in its turn. Clients may come between two pieces. Other runs of the class wait,
+// because a seek costs as much as a piece. do must use nothing but the disk. The error is the context's, or the first error of do.
+func (s *Scheduler) Run(ctx context.Context, c Class, offset, length int64, do func(offset, n int64) error) (err error) {
+	select {
+	case s.running[c] <- struct{}{}:
+		defer func() { <-s.running[c] }()
+	case <-time.After(maxQueue): // that run may be stuck at a bad sector
+	case <-ctx.Done():
+	}
+	for end := offset + length; offset < end && err == nil; {
+		n := min(int64(c.PieceBytes()), end-offset)
+		if err = s.Wait(ctx, c, int(n)); err == nil {
+			err = do(offset, n)
+		}
+		offset += n
+	}
+	return err
+}
 
 // Wait returns when a piece of so many bytes may be read or written. The error is the context's.
 func (s *Scheduler) Wait(ctx context.Context, c Class, bytes int) error {

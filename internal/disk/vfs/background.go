@@ -20,6 +20,70 @@ func WriteBack(f File, offset, length int64) error {
 	return f.Sync()
 }
 
+// Runs calls do for each piece of a range of a file, when the disk has time for that piece: see iosched. It returns the first error.
+type Runs func(offset, length int64, do func(offset, n int64) error) error
+
+// InTurns returns Runs that call turn before each piece. turn may be nil.
+func InTurns(turn func(n int) error) Runs {
+	return func(offset, length int64, do func(offset, n int64) error) (err error) {
+		for end := offset + length; offset < end && err == nil; offset += behindPieceBytes {
+			n := min(behindPieceBytes, end-offset)
+			if turn != nil {
+				err = turn(int(n))
+			}
+			if err == nil {
+				err = do(offset, n)
+			}
+		}
+		return err
+	}
+}
+
+// A Loader is a file that can read a long range with one seek: see disk.FS.
+type Loader interface {
+	// Load returns when a range is in memory, or can't be read.
+	Load(offset, length int64)
+}
+
+// Load is Loader.Load, for a file that can do it.
+func Load(f File, offset, length int64) {
+	if l, ok := f.(Loader); ok && length > 0 {
+		l.Load(offset, length)
+	}
+}
+
+// Cached reports whether all of a range is known to be in memory.
+func Cached(f File, offset, length int64) bool {
+	c, ok := f.(interface {
+		Cached(offset, length int64) bool
+	})
+	return ok && c.Cached(offset, length)
+}
+
+// RunBytes is how much a Pass reads with one seek. The seek then takes an eighth of a spinning disk's time.
+const RunBytes = 8 << 20
+
+// A Pass reads a range of a file from its beginning to its end. The disk reads whole runs into the page cache, so the reader needs
+// only a small buffer. A Pass has no state, and each request of a remote reader may have its own.
+type Pass struct {
+	Begin, End int64
+	Runs       Runs
+}
+
+// Preload comes before a read. It loads the runs that begin within the range of that read. The error is that of Runs.
+func (p Pass) Preload(f File, offset, length int64) (err error) {
+	first := p.Begin + (offset-p.Begin+RunBytes-1)/RunBytes*RunBytes
+	for at := first; at < min(offset+length, p.End) && err == nil; at += RunBytes {
+		if n := min(RunBytes, p.End-at); !Cached(f, at, n) {
+			err = p.Runs(at, n, func(offset, n int64) error {
+				Load(f, offset, n)
+				return nil
+			})
+		}
+	}
+	return err
+}
+
 const (
 	// behindBatchBytes is how much a WriteBehind collects. A job that reads the same disk then needs few seeks.
 	behindBatchBytes = 16 << 20
@@ -32,8 +96,8 @@ const (
 // One goroutine calls its methods, and calls Wait before it closes the file.
 type WriteBehind struct {
 	File File
-	// Turn is called before so many bytes go to the disk, in another goroutine. Its error ends the work. It may be nil.
-	Turn func(n int) error
+	// Runs schedules the writes, in another goroutine. Its error ends the work. It may be nil.
+	Runs Runs
 	From int64 // where the next batch begins
 
 	running chan error // of the batch in flight, nil for none
@@ -67,17 +131,12 @@ func (w *WriteBehind) start(end int64) error {
 	return nil
 }
 
-func (w *WriteBehind) write(from, end int64) (err error) {
-	for ; from < end && err == nil; from += behindPieceBytes {
-		n := min(behindPieceBytes, end-from)
-		if w.Turn != nil {
-			err = w.Turn(int(n))
-		}
-		if err == nil {
-			err = WriteBack(w.File, from, n)
-		}
+func (w *WriteBehind) write(from, end int64) error {
+	runs := w.Runs
+	if runs == nil {
+		runs = InTurns(nil)
 	}
-	return err
+	return runs(from, end-from, func(offset, n int64) error { return WriteBack(w.File, offset, n) })
 }
 
 // Wait waits for the batch in flight, and returns the first error of any batch.

@@ -31,7 +31,7 @@ func TestWriteBehindBoundsWhatWaitsInMemory(t *testing.T) {
 	defer file.Close()
 	const step, size = 700_000, 100 * 700_000
 	f, granted := &writtenBack{File: file, failAt: -1}, int64(0)
-	w := WriteBehind{File: f, Turn: func(n int) error { granted += int64(n); return nil }}
+	w := WriteBehind{File: f, Runs: InTurns(func(n int) error { granted += int64(n); return nil })}
 	for end := int64(step); end <= size; end += step {
 		if err := w.Wrote(end); err != nil || end-f.end.Load() > 2*(behindBatchBytes+behindPieceBytes) {
 			t.Fatalf("%d of %d bytes are written back: %v", f.end.Load(), end, err)

@@ -21,11 +21,10 @@ import (
 )
 
 const (
-	// A cluster compacts or encodes fewestTurns volumes at a time, or one for every disksPerTurn disks if that is more: a step
-	// keeps about so many disks busy. As many volumes may wait as copies for their next encoding.
-	fewestTurns  = 2
-	disksPerTurn = 4
-	maxRunning   = 64 // steps of all kinds, or one for each disk if that is more
+	// fewestTurns and disksPerExpanded bound the space that volumes take while they are compacted or encoded: see mostTurns.
+	fewestTurns      = 2
+	disksPerExpanded = 4
+	maxRunning       = 64 // steps of all kinds, or one for each disk if that is more
 	// sweepVolumes is how many volumes without news are examined in each heartbeat interval. That finds those that have become full,
 	// quiet or wasteful.
 	sweepVolumes = 4096

@@ -11,8 +11,12 @@ import (
 	"weed/master/state"
 )
 
-// slack is the inverse of the share of garbage or tail that a log may have without being compacted before its encoding.
-const slack = 16
+const (
+	// slack is the inverse of the share of a log that is not worth a compaction: of its tail before an encoding, or of garbage on a full disk.
+	slack = 16
+	// mostKeptGarbage is the share of garbage with which a log is encoded as it is.
+	mostKeptGarbage = 0.1
+)
 
 // encode takes a volume without a code towards a draft, or back to being an ordinary volume.
 func (d *decision) encode() {
@@ -32,24 +36,33 @@ func (d *decision) encode() {
 	}
 	code, ok := d.fit()
 	primary := &d.members[0]
-	dirty := primary.DeletedByteCount > primary.SizeBytes/slack || primary.tailBytes() > primary.SizeBytes/slack
+	dirty := float64(primary.DeletedByteCount) > mostKeptGarbage*float64(primary.SizeBytes) || primary.tailBytes() > primary.SizeBytes/slack
 	switch {
 	case !ok:
 	case !d.record.Sealed:
 		d.writeCode(d.record.Code, "sealing it for the scheme "+code.Scheme.String())
 		d.steps[len(d.steps)-1].turn = true
 	case primary.CompactFloor == 0 || !d.alike() || dirty && !d.memory.compacted:
-		d.compact("compacting it before the encoding")
+		d.add(step{action: compact, turn: true, keepBytes: d.harmlessGarbage(), doing: "compacting it before the encoding"})
 	default:
 		code.ID, code.Floor, code.Revision = d.newCode, primary.CompactFloor, primary.CompactRevision
 		if last := d.record.Code.Scheme; d.depleted || last.Data != 0 && last != code.Scheme {
 			code.ID-- // see provisional
 		}
-		// The primary serves the writes, so another member does the reading. After a failure the primary gets its chance.
-		source := d.members[(len(d.members)-1+len(d.memory.avoid))%len(d.members)].name
+		// The primary has surveyed the log, and so plans without reading it again. After a failure another member gets its chance.
+		source := d.members[len(d.memory.avoid)%len(d.members)].name
 		d.add(step{action: send, server: source, order: d.encodingOrder(wire.StepPlan, &code), turn: true, doing: "planning the shards of " + code.Scheme.String(),
 			begins: &draft{code: code, source: source, revision: d.record.Revision}})
 	}
+}
+
+// harmlessGarbage returns how much garbage may go into the shards. To drop it, each copy would be read and written once more, which
+// costs more than the encoding itself. The garbage must stay well below the threshold, or a vacuum would follow at once.
+func (f *facts) harmlessGarbage() int64 {
+	if f.memory.rewrites {
+		return 0
+	}
+	return int64(float64(f.members[0].SizeBytes) * min(mostKeptGarbage, f.garbageThreshold/2))
 }
 
 // encodingClass returns the class that the orders of an encoding name.
@@ -73,6 +86,11 @@ func (d *decision) fit() (state.Code, bool) {
 		return state.Code{}, false
 	}
 	code, err := d.choose()
+	for _, name := range slices.Concat(code.Holders, d.volume.Members) {
+		if at := d.server(name); at.outdated && err == nil {
+			err = fmt.Errorf("the volume server %s runs 0.5.0 or older, and can't take part in an encoding: upgrade it", at.address)
+		}
+	}
 	if err != nil {
 		d.waits, d.unfit = err.Error(), !errors.Is(err, errNotReady)
 	}
@@ -146,7 +164,7 @@ func (d *decision) continueDraft(draft *draft) {
 	policy, _ := d.policyOf(d.volume)
 	valid := policy.Mode != state.Copies && d.settled() && d.isMember(draft.source) && d.all(func(m *member) bool { return m.in(code) }) &&
 		!slices.ContainsFunc(code.Holders, func(name state.ServerID) bool { return d.server(name).presence < unknown })
-	switch n := draft.built; {
+	switch {
 	case !valid && draft.proven:
 		// The code may have been proposed with an unknown outcome. Another revision keeps that proposal from taking effect after
 		// the shards are deleted.
@@ -155,17 +173,13 @@ func (d *decision) continueDraft(draft *draft) {
 		d.add(step{action: abandon, doing: "giving up the encoding"})
 	case draft.proven:
 		d.writeCode(*code, "recording its shards of "+code.Scheme.String())
-	case n == code.Scheme.Shards():
-		// A holder of parity has done the least so far.
-		d.add(step{action: send, server: code.Holders[n-1], order: d.encodingOrder(wire.StepProve, code), doing: "checking the shards by a trial rebuild"})
+	case draft.built:
+		// The holders take turns, because a server runs few proofs at a time.
+		d.add(step{action: send, server: code.Holders[int(uint32(d.id)%uint32(len(code.Holders)))], order: d.encodingOrder(wire.StepProve, code),
+			doing: "checking the shards by a trial rebuild"})
 	default:
 		order := d.encodingOrder(wire.StepBuild, code)
-		order.Reserve = d.mayUseReserve(code.Holders[n])
-		clear(order.Holders[n:])
-		if order.Number = n; n < code.Scheme.Data {
-			order.Source = string(draft.source)
-		}
-		d.add(step{action: send, server: code.Holders[n], order: order,
-			doing: fmt.Sprintf("building shard %d of %s on %s", n, code.Scheme, d.server(code.Holders[n]).address)})
+		order.Fed, order.Source = true, string(draft.source)
+		d.add(step{action: send, order: order, doing: "building the shards of " + code.Scheme.String()})
 	}
 }

@@ -28,6 +28,7 @@ type server struct {
 	machine          string // within the rack; "" for a machine of its own
 	presence         presence
 	codes            bool // it can hold shards
+	outdated         bool // it lacks wire.Shards.Feeds
 	draining         bool
 	freeSlot         bool
 	spareBytes       uint64 // on its emptiest disk
@@ -41,6 +42,7 @@ type cluster struct {
 	servers []*server // in the order of their names
 	byName  map[state.ServerID]*server
 	disks   int // that work
+	turns   int // see mostTurns
 	// machines is nil unless a server names its machine. growing says that such a server has just joined, so more may follow.
 	machines *topology.Machines
 	growing  bool

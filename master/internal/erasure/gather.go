@@ -48,6 +48,7 @@ func (c *Controller) survey() *cluster {
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
 			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64, copyBytes: math.MaxUint64}
 		at.takeDisks(s.Disks)
+		at.outdated = c.inventory.isOutdated(at.name)
 		now.disks += repair.WorkingDisks(s.Disks)
 		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.name) {
@@ -71,7 +72,7 @@ func (c *Controller) survey() *cluster {
 	}
 	now.depleted = now.depleted || t.Tree.AnyAbsent() || c.disksMissing()
 	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
-	now.tight = now.isTight()
+	now.tight, now.turns = now.isTight(), now.mostTurns()
 	return now
 }
 
@@ -94,11 +95,25 @@ func (s *server) takeDisks(disks []wire.Disk) {
 	}
 }
 
+// mostExpanded returns how many volumes may wait as copies for their next encoding.
+func (c *cluster) mostExpanded() int { return max(fewestTurns, c.disks/disksPerExpanded) }
+
+// mostTurns returns how many volumes are compacted or encoded at a time. The source's disk does half of the work of an encoding, so
+// two volumes keep about three disks busy. But no space is booked for the shards, so each disk must have space for those of all turns.
+func (c *cluster) mostTurns() int {
+	most := uint64(c.disks * 2 / 3)
+	for _, s := range c.servers {
+		if s.presence >= unknown && !s.draining {
+			most = min(most, s.spareBytes/max(c.fullBytes(s)/2, 1)) // no scheme has fewer than two data shards
+		}
+	}
+	return max(c.mostExpanded(), int(most))
+}
+
 // gather returns the facts of a volume. It needs c.mu.
 func (c *Controller) gather(servers *cluster, id blob.VolumeID) *facts {
 	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 3}
-	most := max(fewestTurns, servers.disks/disksPerTurn)
-	f.turn, f.mayExpand = len(c.turns) < most, len(c.expanded) < most
+	f.turn, f.mayExpand = len(c.turns) < servers.turns, len(c.expanded) < servers.mostExpanded()
 	f.alone = len(c.expanded) == 0
 	if w := c.volumes[id]; w != nil {
 		f.memory = w.memory

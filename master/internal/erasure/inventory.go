@@ -32,6 +32,7 @@ type list struct {
 
 	hash           uint64
 	shards         []wire.Shard
+	outdated       bool
 	doubts, pulled int // how often the list was outdated, and the value of doubts before the last pull
 }
 
@@ -132,7 +133,7 @@ func (inv *inventory) replace(server state.ServerID, l *list, got *wire.Shards, 
 		id := blob.VolumeID(s.ID)
 		inv.byVolume[id], changed = append(slices.Clip(inv.byVolume[id]), shard{server, s}), append(changed, id)
 	}
-	l.hash, l.shards, l.pulled = got.Hash, got.Shards, doubts
+	l.hash, l.shards, l.outdated, l.pulled = got.Hash, got.Shards, !got.Feeds, doubts
 	return changed
 }
 
@@ -142,6 +143,14 @@ func (inv *inventory) knows(server state.ServerID) bool {
 	defer inv.mu.Unlock()
 	l := inv.lists[server]
 	return l != nil && l.pulled == l.doubts
+}
+
+// isOutdated reports whether the last list of a server came from a release without wire.Shards.Feeds.
+func (inv *inventory) isOutdated(server state.ServerID) bool {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	l := inv.lists[server]
+	return l != nil && l.outdated
 }
 
 // of returns the listed shards of a volume, also those on servers that are down. The caller may not change them.

@@ -39,7 +39,7 @@ func (c *Controller) advance(f *facts) {
 			continue
 		}
 		release := func() {}
-		if s.order.Step == wire.StepBuild {
+		if s.order.Step == wire.StepBuild && !s.order.Fed { // the turns bound the encodings, which so take no capacity from repairs
 			var ok bool
 			if release, ok = c.repair.Allowance.Borrow(s.server, f.liveBytes()); !ok {
 				w.outlook.waits = "the servers are busy with other copies and shards"
@@ -136,18 +136,36 @@ func (c *Controller) take(f *facts, s *step) error {
 		return err
 	case compact:
 		defer c.askForReports(f.volume.Members)
-		return c.vacuum.Compact(f.volume, f.encodingClass())
+		return c.vacuum.Compact(f.volume, f.encodingClass(), s.keepBytes)
 	case send:
-		err := c.send(f, s)
-		switch s.order.Step {
-		case wire.StepBuild, wire.StepDelete:
-			c.inventory.refresh(s.server)
-		case wire.StepUse:
-			c.askForReports([]state.ServerID{s.server})
-		}
-		return err
+		return c.sendAll(f, s)
 	}
 	return nil
+}
+
+// sendAll sends the parts of a step at the same time. The first failure ends them all.
+func (c *Controller) sendAll(f *facts, s *step) error {
+	ctx, fail := context.WithCancelCause(context.Background())
+	defer fail(nil)
+	parts := s.parts()
+	async.Each(c.term.Clock, len(parts), func(i int) {
+		part := &parts[i]
+		if s.order.Fed {
+			part.order.Reserve = f.mayUseReserve(part.server)
+		}
+		if err := c.send(ctx, f, part); err != nil && s.order.Fed {
+			fail(&partError{fmt.Errorf("on %s: %w", f.server(part.server).address, err), part.server})
+		} else if err != nil {
+			fail(err)
+		}
+		switch s.order.Step {
+		case wire.StepBuild, wire.StepDelete:
+			c.inventory.refresh(part.server)
+		case wire.StepUse:
+			c.askForReports([]state.ServerID{part.server})
+		}
+	})
+	return context.Cause(ctx)
 }
 
 // askForReports returns true when all of some servers have sent a heartbeat.
@@ -160,7 +178,7 @@ func (c *Controller) askForReports(servers []state.ServerID) bool {
 }
 
 // send repeats an order until the server has carried it out, or has failed to.
-func (c *Controller) send(f *facts, s *step) error {
+func (c *Controller) send(ctx context.Context, f *facts, s *step) error {
 	id := f.id
 	meter, bytes := c.meterOf(f, &s.order)
 	count := func(done uint64) {
@@ -168,7 +186,7 @@ func (c *Controller) send(f *facts, s *step) error {
 			meter.Add(c.term.Now(), done)
 		}
 	}
-	for {
+	for counted := int64(0); ctx.Err() == nil; {
 		count(0)
 		var status wire.ErasureStatus
 		err := c.term.Order(string(s.server), wire.PathErasure, &s.order, &status)
@@ -185,8 +203,9 @@ func (c *Controller) send(f *facts, s *step) error {
 			return nil
 		}
 		c.mu.Lock()
-		c.workOf(id).bytes = status.Bytes
+		c.workOf(id).bytes += status.Bytes - counted
 		c.mu.Unlock()
+		counted = status.Bytes
 		if v, ok := c.term.Machine.Volume(id); s.order.Step != wire.StepDelete && (!ok || !node.Served(v)) {
 			return errSkipped
 		}
@@ -194,6 +213,7 @@ func (c *Controller) send(f *facts, s *step) error {
 			return node.ErrNoLeader
 		}
 	}
+	return ctx.Err()
 }
 
 // mastersKnow returns ErrRefused unless all masters can record erasure coding.

@@ -11,7 +11,7 @@ import (
 // plantedBugs each break one rule. Most do so by falsifying the facts that the rule rests on.
 var plantedBugs = map[string]func(*facts) outlook{
 	"a code is recorded without a proof": func(f *facts) outlook {
-		if d := f.memory.draft; d != nil && d.built == d.code.Scheme.Shards() {
+		if d := f.memory.draft; d != nil && d.built {
 			d.proven = true
 		}
 		return decide(f)

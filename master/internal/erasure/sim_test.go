@@ -210,7 +210,11 @@ func (s *sim) effect(st *step, copies int) (failure, violation error) {
 			}
 		}
 		s.sloppy = s.memory.draft != nil && s.sloppy
-		failure = s.obey(s.server(st.server), &st.order)
+		for _, part := range st.parts() {
+			if err := s.obey(s.server(part.server), &part.order); err != nil {
+				failure = &partError{err, part.server}
+			}
+		}
 	}
 	switch {
 	case !s.safe(false, func(*simServer, shardKey) bool { return false }):
@@ -253,7 +257,10 @@ func (s *sim) act(faults bool) (acted bool, violation error) {
 		s.proposed = state.SetErasure(st.change).Bytes()
 	case fate <= 2 && faults && st.action == send:
 		st.confirm = st.order.Code == s.volume().Coding().Code.ID
-		s.late = append(s.late, *st)
+		for _, part := range st.parts() {
+			part.order.Fed = false // each order arrives by itself
+			s.late = append(s.late, part)
+		}
 	case fate == 3, fate <= 6 && faults && st.action == compact: // the response is lost
 		_, violation = s.effect(st, 1)
 	default:
@@ -264,7 +271,9 @@ func (s *sim) act(faults bool) (acted bool, violation error) {
 	}
 	s.memory.note(st, err)
 	if st.order.Step == wire.StepBuild || st.order.Step == wire.StepDelete {
-		s.hear(s.server(st.server))
+		for _, part := range st.parts() {
+			s.hear(s.server(part.server))
+		}
 	}
 	return true, violation
 }

@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"errors"
 	"slices"
 
 	"weed/internal/wire"
@@ -25,12 +26,33 @@ type step struct {
 
 	change state.ErasureChange // to write
 
-	server state.ServerID // that gets the order
-	order  wire.ErasureOrder
-	begins *draft // what a plan is for
+	keepBytes int64          // of garbage, that a compaction may leave
+	server    state.ServerID // that gets the order, unless that is Fed
+	order     wire.ErasureOrder
+	begins    *draft // what a plan is for
 	// confirm says that the order deletes a shard because of what the members report. The leader asks for fresh reports first.
 	confirm bool
 }
+
+// parts returns the orders of a step, each with its server.
+func (s *step) parts() []step {
+	if !s.order.Fed {
+		return []step{*s}
+	}
+	parts := slices.Repeat([]step{*s}, len(s.order.Holders))
+	for number, holder := range s.order.Holders {
+		parts[number].server, parts[number].order.Number = state.ServerID(holder), number
+	}
+	return parts
+}
+
+// partError is the first failure among the parts of a step.
+type partError struct {
+	error
+	server state.ServerID
+}
+
+func (e *partError) Unwrap() error { return e.error }
 
 // isAmong reports whether a decision has the same order about the same shard.
 func (s *step) isAmong(steps []step) bool {
@@ -52,11 +74,10 @@ func (s *step) attempt() attempt {
 
 // A draft is a code that is being made, and is not on record yet. It is lost with the leader, and its shards are then deleted.
 type draft struct {
-	code     state.Code
-	source   state.ServerID // the member that has the plan
-	revision uint64         // of the volume's record; any change of that record voids the draft
-	built    int            // shards, in the order of their numbers
-	proven   bool
+	code          state.Code
+	source        state.ServerID // the member that has the plan
+	revision      uint64         // of the volume's record; any change of that record voids the draft
+	built, proven bool
 }
 
 // move is an operator's request to move a shard.
@@ -71,9 +92,11 @@ type memory struct {
 	// compacted says that this leader has compacted the volume for the next draft. Without it, steady overwrites would cause
 	// one compaction after the other.
 	compacted bool
-	vacuum    bool // an operator has asked for a vacuum
-	move      *move
-	avoid     []state.ServerID // servers on which a build has failed lately; they are chosen last
+	// rewrites says that the last compaction has failed. The copies may differ in their garbage, so the next compaction keeps none.
+	rewrites bool
+	vacuum   bool // an operator has asked for a vacuum
+	move     *move
+	avoid    []state.ServerID // servers on which a build has failed lately; they are chosen last
 }
 
 // maxAvoided bounds memory.avoid.
@@ -82,12 +105,16 @@ const maxAvoided = 4
 // note takes in the result of a step. A step that has failed may have taken effect all the same.
 func (m *memory) note(s *step, err error) {
 	if s.order.Step == wire.StepBuild && err != nil {
-		m.avoid = append(slices.Clone(m.avoid[max(0, len(m.avoid)+1-maxAvoided):]), s.server)
+		failed := s.server
+		if part, ok := errors.AsType[*partError](err); ok {
+			failed = part.server
+		}
+		m.avoid = append(slices.Clone(m.avoid[max(0, len(m.avoid)+1-maxAvoided):]), failed)
 		m.move = nil
 	}
 	switch {
 	case s.action == compact:
-		m.compacted, m.vacuum = err == nil, false
+		m.compacted, m.rewrites, m.vacuum = err == nil, err != nil, false
 	case s.action == abandon:
 		m.draft = nil
 	case s.action == write && err == nil:
@@ -99,7 +126,7 @@ func (m *memory) note(s *step, err error) {
 		m.draft, m.compacted = s.begins, false
 	case m.draft != nil && (s.order.Step == wire.StepBuild || s.order.Step == wire.StepProve):
 		next := *m.draft
-		next.built, next.proven = min(next.built+1, next.code.Scheme.Shards()), s.order.Step == wire.StepProve
+		next.built, next.proven = true, s.order.Step == wire.StepProve
 		if m.draft = &next; err != nil {
 			m.draft = nil // its shards are deleted, so that failed attempts don't fill the disks
 		}

@@ -69,8 +69,8 @@ func (vc *Controller) unreported(id blob.VolumeID) []SkippedVolume {
 }
 
 // Compact compacts all copies of a volume, however little garbage they have. If some copies have missed a compaction, they only follow
-// the others. Copies without any garbage are only read and compared. class is the field of wire.VacuumVolume.
-func (vc *Controller) Compact(v *state.Volume, class string) error {
+// the others. Copies with up to keepBytes of garbage are only checked. class is the field of wire.VacuumVolume.
+func (vc *Controller) Compact(v *state.Volume, class string, keepBytes int64) error {
 	info, ok := vc.term.Tree.Report(v.ID, string(v.Primary))
 	if !ok {
 		return node.ErrNoPrimary
@@ -79,7 +79,7 @@ func (vc *Controller) Compact(v *state.Volume, class string) error {
 	if !at.complete {
 		return errAway
 	}
-	at.inPlace, at.class = true, class
+	at.inPlace, at.keepBytes, at.class = true, keepBytes, class
 	return vc.vacuumIfSpace(at)
 }
 

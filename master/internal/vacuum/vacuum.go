@@ -35,19 +35,20 @@ const (
 
 // garbage is a volume that has deleted blobs, or whose copies are not compacted alike.
 type garbage struct {
-	id       blob.VolumeID
-	primary  string
-	disk     int             // of the primary
-	server   string          // has the copy that the other copies follow
-	extent   topology.Extent // of that copy
-	lags     bool            // that copy is compacted already, and others are to follow
-	others   []string        // the servers of the other copies
-	complete bool            // all members are present and in sync
-	short    bool            // the volume has fewer members than copies
-	starved  bool            // because the disk of a copy is full
-	inPlace  bool            // copies without garbage need not be written again
-	class    string          // see wire.VacuumVolume
-	coded    bool            // the volume has shards on record
+	id        blob.VolumeID
+	primary   string
+	disk      int             // of the primary
+	server    string          // has the copy that the other copies follow
+	extent    topology.Extent // of that copy
+	lags      bool            // that copy is compacted already, and others are to follow
+	others    []string        // the servers of the other copies
+	complete  bool            // all members are present and in sync
+	short     bool            // the volume has fewer members than copies
+	starved   bool            // because the disk of a copy is full
+	inPlace   bool            // copies without garbage need not be written again
+	keepBytes int64           // see wire.VacuumVolume
+	class     string          // see wire.VacuumVolume
+	coded     bool            // the volume has shards on record
 
 	sizeBytes, deletedBytes uint64
 	copyBytes               uint64 // space for the new log and its index, beside the old files
@@ -165,8 +166,9 @@ func compactedLater(a, b topology.Extent) bool {
 // vacuumVolume compacts all copies of a volume in the same way, and waits for their reports. The primary plans the compaction, but compacts
 // its own copy last. Until then the other copies can be repaired from the primary.
 func (vc *Controller) vacuumVolume(at garbage) error {
-	order := wire.VacuumVolume{ID: uint32(at.id), Revision: at.extent.Revision, InPlace: at.inPlace, Class: at.class}
+	order := wire.VacuumVolume{ID: uint32(at.id), Revision: at.extent.Revision, InPlace: at.inPlace, KeepBytes: at.keepBytes, Class: at.class}
 	var done wire.Origin
+	follow := wire.VacuumVolume{ID: uint32(at.id), Follow: &done, Class: at.class}
 	switch {
 	case at.lags:
 		var first wire.VacuumStatus
@@ -189,9 +191,8 @@ func (vc *Controller) vacuumVolume(at garbage) error {
 		if err != nil {
 			return err
 		}
-		done = *first.Planned
+		done, follow.Records = *first.Planned, first.Records
 	}
-	follow := wire.VacuumVolume{ID: uint32(at.id), Follow: &done, Class: at.class}
 	failures := make([]error, len(at.others))
 	async.Each(vc.term.Clock, len(at.others), func(i int) {
 		if _, err := vc.compact(at, at.others[i], follow); err != nil {

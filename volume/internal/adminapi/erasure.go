@@ -1,6 +1,7 @@
 package adminapi
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -32,7 +33,7 @@ func (s *handler) postErasure(ctx *fasthttp.RequestCtx) {
 // getShards lists the shards of this server.
 func (s *handler) getShards(ctx *fasthttp.RequestCtx) {
 	all, revision := s.node.Shelf.List()
-	list := wire.Shards{Hash: revision, Shards: make([]wire.Shard, len(all))}
+	list := wire.Shards{Hash: revision, Feeds: true, Shards: make([]wire.Shard, len(all))}
 	for i, sh := range all {
 		list.Shards[i] = wire.Shard{ID: uint32(sh.Volume), Code: sh.Code, Number: sh.Number, Data: sh.Data, Parity: sh.Parity, Bytes: sh.Bytes,
 			Damaged: sh.Damaged}
@@ -70,15 +71,25 @@ func (s *handler) getCode(ctx *fasthttp.RequestCtx) {
 // getShard responds with a range of a shard.
 func (s *handler) getShard(ctx *fasthttp.RequestCtx) {
 	s.sendRange(ctx, func(volume blob.VolumeID, code uint64, p []byte, offset int64) error {
-		number, err := unsigned(ctx.QueryArgs(), "number", erasure.MaxShards-1)
+		args := ctx.QueryArgs()
+		number, err := unsigned(args, "number", erasure.MaxShards-1)
 		if err != nil {
 			return err
 		}
-		id, cold := erasure.ShardID{Volume: volume, Code: code, Number: int(number)}, ctx.QueryArgs().Has("cold")
-		if class, ok := iosched.ParseClass(string(ctx.QueryArgs().Peek(wire.ClassParam))); ok {
-			return s.cfg.Shards.ReadInTurn(class, id, p, offset, cold)
+		id := erasure.ShardID{Volume: volume, Code: code, Number: int(number)}
+		switch class, inBackground := iosched.ParseClass(string(args.Peek(wire.ClassParam))); {
+		case args.Has("feed"):
+			return s.cfg.Shards.Feed(context.Background(), class, id, p, offset)
+		case inBackground || args.Has("cold"):
+			return s.node.Shelf.ReadInPass(id, p, offset, s.node.Runs(context.Background(), s.node.Shelf.DirOf(id), class), args.Has("cold"))
+		case args.Has("load"):
+			length, err := unsigned(args, "load", erasure.MaxLoadBytes)
+			if err != nil {
+				return err
+			}
+			s.node.Shelf.Load(id, offset, length)
 		}
-		return s.node.Shelf.Read(id, p, offset, cold)
+		return s.node.Shelf.Read(id, p, offset)
 	})
 }
 

@@ -29,13 +29,11 @@ func (s *Handler) findCoded(r *reader, v *replica.Volume, p *blob.Path) (c conte
 		codedBuffers.Put(buf)
 		s.cfg.CodedBuffers.Release(1)
 	}}
-	// What is made of compressed data or of a manifest would need a copy that outlives the buffer.
-	b, err := v.Stat(p.Key, p.Cookie)
-	if err == nil && !b.Gzipped && !b.Manifest {
-		r.needle, _, err = v.Get(p.Key, p.Cookie, buf[:])
-		if err == nil && !r.needle.Gzipped && !r.needle.Manifest { // it may have been replaced in between
-			return content{needle: &r.needle, size: int64(len(r.needle.Data)), held: r.held}, true, nil
-		}
+	// What is made of compressed data or of a manifest would need a copy that outlives the buffer. Such a blob is read again. That is
+	// cheaper than two more seeks to look at every blob first.
+	r.needle, _, err = v.Get(p.Key, p.Cookie, buf[:])
+	if err == nil && !r.needle.Gzipped && !r.needle.Manifest {
+		return content{needle: &r.needle, size: int64(len(r.needle.Data)), held: r.held}, true, nil
 	}
 	r.dropHeld()
 	return c, err != nil, err

@@ -40,6 +40,8 @@ type Node struct {
 	OldLogs func(blob.VolumeID) []vfs.File
 	// Turn waits until the disk of a directory has time for so many bytes of background work: see iosched. The owner sets it, too.
 	Turn func(ctx context.Context, dir string, class iosched.Class, bytes int) error
+	// Runs is Turn for a job that goes through a whole file. The owner sets it, too.
+	Runs func(ctx context.Context, dir string, class iosched.Class) vfs.Runs
 
 	// The owner sets these each time that it opens the store, while no part runs.
 	Self  storage.Identity

@@ -233,7 +233,7 @@ func (s *site) moveShard(ctx context.Context, shard erasure.Status) error {
 	if err := s.m.store.HoldShards(to.path, s.m.node.Self); err != nil {
 		return err
 	}
-	return s.m.node.Shelf.Move(shard.ShardID, to.path, s.m.node.TurnsOf(ctx, s.path, iosched.Upkeep), s.m.node.TurnsOf(ctx, to.path, iosched.Upkeep))
+	return s.m.node.Shelf.Move(shard.ShardID, to.path, s.m.node.Runs(ctx, s.path, iosched.Upkeep), s.m.node.Runs(ctx, to.path, iosched.Upkeep))
 }
 
 // retire closes a directory that is empty, so that its disk can be unmounted.

@@ -13,6 +13,7 @@ import (
 	"weed/internal/disk"
 	"weed/internal/disk/iosched"
 	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
@@ -85,6 +86,17 @@ func (m *Manager) Turn(ctx context.Context, dir string, class iosched.Class, byt
 		return s.turns.Wait(ctx, class, bytes)
 	}
 	return ctx.Err()
+}
+
+// Runs implements core.Node.Runs.
+func (m *Manager) Runs(ctx context.Context, dir string, class iosched.Class) vfs.Runs {
+	s := (router{m: m}).siteOf(dir)
+	if s == nil {
+		return vfs.InTurns(func(int) error { return ctx.Err() })
+	}
+	return func(offset, length int64, do func(offset, n int64) error) error {
+		return s.turns.Run(ctx, class, offset, length, do)
+	}
 }
 
 func (s *site) remembered() (e roster.Entry) {

@@ -22,11 +22,20 @@ func (w *Worker) Code(volume blob.VolumeID, id uint64) (*erasure.Code, error) {
 	if code := w.node.Shelf.Code(volume, id); code != nil {
 		return code, nil
 	}
+	feed, err := w.planned(volume, id)
+	if err != nil {
+		return nil, err
+	}
+	return feed.Code(), nil
+}
+
+// planned returns the feed of a code that this server has planned. The error is erasure.ErrNoShard.
+func (w *Worker) planned(volume blob.VolumeID, id uint64) (*erasure.Feed, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, code := range w.plans {
-		if code.Volume == volume && code.ID == id {
-			return code, nil
+	for _, feed := range w.plans {
+		if code := feed.Code(); code.Volume == volume && code.ID == id {
+			return feed, nil
 		}
 	}
 	return nil, fmt.Errorf("code %016x of volume %d: %w", id, volume, erasure.ErrNoShard)
@@ -35,7 +44,7 @@ func (w *Worker) Code(volume blob.VolumeID, id uint64) (*erasure.Code, error) {
 func (w *Worker) remember(plan *erasure.Code) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.plans = append(slices.Delete(w.plans, 0, max(len(w.plans)-maxPlans+1, 0)), plan)
+	w.plans = append(slices.Delete(w.plans, 0, max(len(w.plans)-maxPlans+1, 0)), erasure.NewFeed(plan))
 }
 
 // code returns the code of the order, from here or from a server that the order names.

@@ -63,11 +63,22 @@ func (n *Network) Near(holder string) bool { return holder == n.node.Self.Name }
 // Read implements erasure.Network.
 func (n *Network) Read(holder string, id erasure.ShardID, p []byte, offset int64) error {
 	if n.Near(holder) {
-		return n.node.Shelf.Read(id, p, offset, false)
+		return n.node.Shelf.Read(id, p, offset)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
 	defer cancel()
 	return n.get(ctx, holder, shardPath(id, offset, len(p)), p)
+}
+
+// Load implements erasure.Loader.
+func (n *Network) Load(holder string, id erasure.ShardID, offset, length int64) error {
+	if n.Near(holder) {
+		n.node.Shelf.Load(id, offset, length)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), readTimeout)
+	defer cancel()
+	return n.get(ctx, holder, shardPath(id, offset, 0)+"&load="+strconv.FormatInt(length, 10), nil)
 }
 
 func shardPath(id erasure.ShardID, offset int64, length int) string {
@@ -154,7 +165,7 @@ type patient struct {
 // Read implements erasure.Network.
 func (n patient) Read(holder string, id erasure.ShardID, p []byte, offset int64) error {
 	if n.Near(holder) {
-		return readInTurn(n.ctx, n.node, n.class, id, p, offset, n.cold)
+		return n.node.Shelf.ReadInPass(id, p, offset, n.node.Runs(n.ctx, n.node.Shelf.DirOf(id), n.class), n.cold)
 	}
 	path := shardPath(id, offset, len(p))
 	if n.cold {
@@ -167,27 +178,4 @@ func (n patient) fill(server, path string, p []byte) error {
 	ctx, cancel := context.WithTimeout(n.ctx, stepTimeout)
 	defer cancel()
 	return n.get(ctx, server, path+"&"+wire.ClassParam+"="+n.class.String(), p)
-}
-
-// ReadInTurn reads a shard of this server for the background work of another server.
-func (w *Worker) ReadInTurn(class iosched.Class, id erasure.ShardID, p []byte, offset int64, cold bool) error {
-	return readInTurn(context.Background(), w.node, class, id, p, offset, cold)
-}
-
-// readInTurn is erasure.Shelf.Read for a reader that goes through a whole shard. The disk reads a piece of several chunks at once, and the
-// other chunks of that piece come from the page cache.
-func readInTurn(ctx context.Context, node *core.Node, class iosched.Class, id erasure.ShardID, p []byte, offset int64, cold bool) error {
-	piece := int64(class.PieceBytes() / erasure.ChunkBytes * erasure.ChunkBytes)
-	if cold {
-		piece = erasure.ChunkBytes
-	}
-	if offset%piece == 0 {
-		if err := node.Turn(ctx, node.Shelf.DirOf(id), class, int(piece)); err != nil {
-			return err
-		}
-		if !cold {
-			node.Shelf.Prefetch(id, offset, piece)
-		}
-	}
-	return node.Shelf.Read(id, p, offset, cold)
 }

@@ -56,13 +56,15 @@ func (j *job) build() error {
 	}
 	from := func(p []byte, offset int64) error { return r.ReadShard(number, p, offset) }
 	switch {
+	case j.order.Fed:
+		from = j.readFed
 	case j.order.Source != "" && number < r.Data:
 		from = j.pieceOf(r.Code)
 	case here:
 		// The blocks of a damaged shard may match their checksums and still be wrong. They are the last resort.
 		from = func(p []byte, offset int64) error {
 			err := r.Compute(number, p, offset)
-			if err != nil && j.node.Shelf.Read(j.shard(), p, offset, false) == nil {
+			if err != nil && j.node.Shelf.Read(j.shard(), p, offset) == nil {
 				return nil
 			}
 			return err
@@ -79,7 +81,7 @@ func (j *job) build() error {
 			return err
 		}
 		return from(p, offset)
-	}, j.node.TurnsOf(j.ctx, dir, j.class()))
+	}, j.node.Runs(j.ctx, dir, j.class()))
 	if err == nil {
 		j.node.Store.CheckSpace()
 		j.node.Log.Info("shard built", "volume", j.order.ID, "shard", number, "scheme", r.Scheme.String(), "bytes", r.ShardBytes(number))

@@ -26,20 +26,22 @@ const (
 	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory. A server with more disks runs one
 	// step for each disk.
 	maxBulk = 2
+	// fedPerBulk times as many shards may be built from feeds. Each takes 1 MiB, and a builder that waits makes the source read twice.
+	fedPerBulk = 6
 	// A step that has read nothing for stuckAfter, while a disk is out of service, may be stuck there. Up to maxStuck such steps do not count
 	// for maxBulk, because the shards of that disk have to be rebuilt on other disks.
 	stuckAfter, maxStuck = 5 * time.Second, 4 * maxBulk
-	// maxPlans bounds the plans in memory. A master needs a plan only until the first shard of its code is built.
+	// maxPlans bounds the plans in memory. A master needs a plan only until the shards of its code are built.
 	maxPlans = 256
 )
 
 // Worker runs the steps that masters order.
 type Worker struct {
-	node    *core.Node
-	network *Network
-	limit   *pause.Pacer
-	bulk    chan struct{}
-	stuck   chan struct{}
+	node      *core.Node
+	network   *Network
+	limit     *pause.Pacer
+	bulk, fed chan struct{}
+	stuck     chan struct{}
 	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
 	Damaged func(blob.VolumeID)
 	// IsLost reports whether no member has the record at an offset intact. The owner sets it, too.
@@ -48,7 +50,7 @@ type Worker struct {
 	mu    sync.Mutex      // guards what follows
 	ctx   context.Context // of steps; nil while the server does not run
 	jobs  map[string]*job // by the text of their orders
-	plans []*erasure.Code // the latest last
+	plans []*erasure.Feed // the latest last
 	group sync.WaitGroup
 }
 
@@ -66,7 +68,7 @@ type job struct {
 // NewWorker returns a worker that is not running yet. All its steps keep to limit.
 func NewWorker(node *core.Node, network *Network, limit *pause.Pacer, disks int) *Worker {
 	return &Worker{node: node, network: network, limit: limit, bulk: make(chan struct{}, max(maxBulk, disks)), stuck: make(chan struct{}, maxStuck),
-		jobs: map[string]*job{}}
+		fed: make(chan struct{}, fedPerBulk*max(maxBulk, disks)), jobs: map[string]*job{}}
 }
 
 // Start lets steps run, and watches the names of the shard files, until ctx ends.
@@ -170,8 +172,12 @@ func (j *job) run() error {
 }
 
 func (j *job) inBulk(step func() error) error {
+	slots := j.bulk
+	if j.order.Fed {
+		slots = j.fed
+	}
 	select {
-	case j.bulk <- struct{}{}:
+	case slots <- struct{}{}:
 	case <-j.ctx.Done():
 		return j.ctx.Err()
 	}
@@ -179,7 +185,7 @@ func (j *job) inBulk(step func() error) error {
 	go func() { result <- step() }()
 	look := time.NewTicker(stuckAfter)
 	defer look.Stop()
-	for slot := j.bulk; ; {
+	for slot := slots; ; {
 		before := j.bytes.Load()
 		select {
 		case err := <-result:
@@ -187,7 +193,7 @@ func (j *job) inBulk(step func() error) error {
 			return err
 		case <-look.C:
 		}
-		if slot == j.bulk && j.bytes.Load() == before && j.node.AnyDiskOut() {
+		if slot == slots && j.bytes.Load() == before && j.node.AnyDiskOut() {
 			select {
 			case j.stuck <- struct{}{}:
 				<-slot

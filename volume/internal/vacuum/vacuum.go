@@ -40,9 +40,9 @@ type Compactor struct {
 // compaction is the compaction of one volume.
 type compaction struct {
 	id      blob.VolumeID
-	follow  *storage.Origin // what another copy has become, nil for a compaction of this server's choice
-	survey  bool            // nothing is to be written
-	inPlace bool            // see upkeep.CompactOptions
+	follow  *storage.Origin   // what another copy has become, nil for a compaction of this server's choice
+	survey  bool              // nothing is to be written
+	order   wire.VacuumVolume // for the options of a compaction in place
 	class   iosched.Class
 	planned storage.Origin // once done is closed, of a survey
 	freed   int64          // bytes by which the new log is shorter
@@ -79,7 +79,7 @@ func (c *Compactor) order(id blob.VolumeID, order wire.VacuumVolume) *compaction
 	defer c.mu.Unlock()
 	job := c.jobs[id]
 	if job == nil {
-		job = &compaction{id: id, follow: core.OriginOf(order.Follow), survey: order.Survey, inPlace: order.InPlace, done: make(chan struct{})}
+		job = &compaction{id: id, follow: core.OriginOf(order.Follow), survey: order.Survey, order: order, done: make(chan struct{})}
 		job.class, _ = iosched.ParseClass(order.Class)
 		c.jobs[id] = job
 		c.queue = append(c.queue, job)
@@ -233,7 +233,8 @@ const maxRepairs = 8
 
 // compact runs a compaction. Damage that it meets is repaired from another copy.
 func (c *Compactor) compact(ctx context.Context, job *compaction, dir string) (err error) {
-	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, InPlace: job.inPlace, Turn: c.node.TurnsOf(ctx, dir, job.class),
+	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, InPlace: job.order.InPlace, KeepBytes: job.order.KeepBytes,
+		Records: job.order.Records, Turn: c.node.TurnsOf(ctx, dir, job.class), Runs: c.node.Runs(ctx, dir, job.class),
 		Pace: func(n int) error { return c.cfg.Limit.Wait(ctx, n) }}
 	for range maxRepairs {
 		v, missing := c.node.Volume(job.id)
@@ -305,7 +306,7 @@ func (c *Compactor) Request(v *replica.Volume, order wire.VacuumVolume) wire.Vac
 			case job.err != nil:
 				status.Error = job.err.Error()
 			case order.Survey:
-				status.Planned = core.WireOrigin(job.planned)
+				status.Planned, status.Records = core.WireOrigin(job.planned), v.SurveyedRecords(job.planned)
 			}
 		case <-timer.C:
 			status.Running = true
