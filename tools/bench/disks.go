@@ -89,15 +89,33 @@ func objectRates(g *gateway, prefix string, bodies []s3Body) (put, get float64, 
 	return put, get, err
 }
 
-// proportionalMemory returns the resident memory of a process and its children. Pages that they share, such as the program, count once.
-func (p *process) proportionalMemory() (sum int64, err error) {
+// family returns the ids of a process and its children.
+func (p *process) family() []string {
 	pids := []string{strconv.Itoa(p.cmd.Process.Pid)}
 	lists, _ := filepath.Glob("/proc/" + pids[0] + "/task/*/children") // the pattern is valid
 	for _, list := range lists {
 		text, _ := os.ReadFile(list) // the thread may have ended
 		pids = append(pids, strings.Fields(string(text))...)
 	}
-	for _, pid := range pids {
+	return pids
+}
+
+// familyCPU is cpu for a process and its children.
+func (p *process) familyCPU() (sum time.Duration, err error) {
+	for _, text := range p.family() {
+		pid, _ := strconv.Atoi(text) // the kernel lists numbers
+		used, err := cpuOf(pid)
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
+}
+
+// proportionalMemory returns the resident memory of a process and its children. Pages that they share, such as the program, count once.
+func (p *process) proportionalMemory() (sum int64, err error) {
+	for _, pid := range p.family() {
 		text, err := os.ReadFile("/proc/" + pid + "/smaps_rollup")
 		if err != nil {
 			return 0, err

@@ -76,6 +76,7 @@ var parts = []part{
 	asRoot("spinning-four", isolatedBench.spinningFour),
 	asRoot("spinning-background", isolatedBench.backgroundWork),
 	asRoot("spinning-survive", isolatedBench.spinningSurvive),
+	isolated("flash-survive", isolatedBench.flashSurvive),
 	asRoot("spinning-metadata", isolatedBench.spinningMetadata),
 	{"growth", (*bench).growEmbedded},
 	{"postgres-growth", (*bench).growPostgres},

@@ -102,10 +102,12 @@ func (b *bench) waitFor(limit time.Duration, try func() error) error {
 }
 
 // cpu returns the user and system time that a process, all its threads together, has used.
-func (p *process) cpu() (time.Duration, error) {
+func (p *process) cpu() (time.Duration, error) { return cpuOf(p.cmd.Process.Pid) }
+
+func cpuOf(pid int) (time.Duration, error) {
 	var t unix.Timespec
 	// The clock of another process, as clock_getcpuclockid(3) makes it. /proc/PID/stat counts in steps of 10 ms.
-	err := unix.ClockGettime(int32(^p.cmd.Process.Pid<<3|2), &t)
+	err := unix.ClockGettime(int32(^pid<<3|2), &t)
 	return time.Duration(t.Nano()), err
 }
 

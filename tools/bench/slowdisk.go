@@ -188,24 +188,43 @@ func (disks slowDisks) pattern() string {
 }
 
 // during returns what the disks together did while do ran.
-func (disks slowDisks) during(do func() error) (sum diskWork, err error) {
+func (disks slowDisks) during(do func() error) (diskWork, error) {
+	p, err := disks.timed(do)
+	return p.diskWork, err
+}
+
+// A phase is what a job has asked of all disks, how long it took, and how long the busiest disk worked for it.
+type phase struct {
+	diskWork
+	clock, busiest time.Duration
+}
+
+// then adds the phase that follows.
+func (p phase) then(next phase) phase {
+	return phase{p.plus(1, next.diskWork), p.clock + next.clock, p.busiest + next.busiest}
+}
+
+func (disks slowDisks) timed(do func() error) (p phase, err error) {
 	before := make([]diskWork, len(disks))
 	for i, d := range disks {
 		if before[i], err = d.work(); err != nil {
-			return sum, err
+			return p, err
 		}
 	}
+	began := time.Now()
 	if err := do(); err != nil {
-		return sum, err
+		return p, err
 	}
+	p.clock = time.Since(began)
 	for i, d := range disks {
 		after, err := d.work()
 		if err != nil {
-			return sum, err
+			return p, err
 		}
-		sum = sum.plus(1, after.plus(-1, before[i]))
+		own := after.plus(-1, before[i])
+		p.diskWork, p.busiest = p.plus(1, own), max(p.busiest, time.Duration(own.BusyMicros)*time.Microsecond)
 	}
-	return sum, nil
+	return p, nil
 }
 
 // undelayed calls do while the disks count requests but answer them at once, to prepare a measurement quickly.

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"weed/client"
 	"weed/internal/test/freeport"
 )
 
@@ -38,68 +37,6 @@ func (m *machineOfDisks) startOn(disks slowDisks) (*gateway, error) {
 
 func (m *machineOfDisks) url(path string) string {
 	return fmt.Sprintf("http://%s:%s@127.0.0.1:%d%s", s3Key.AccessKey, strings.ReplaceAll(s3Key.Secret, "/", "%2F"), m.masters, path)
-}
-
-const surviveDisks, surviveObjects = 8, 64
-
-// spinningSurvive compares large PUTs with -survive=2 and MinIO with two parity shards. weed pays for its encoding later, so that
-// is measured apart, with empty caches, and added.
-func (b isolatedBench) spinningSurvive() error {
-	const row = "PUT of 16 MiB, in MB per second: at first / sustained"
-	m, err := b.machineOfDisks("-survive=2")
-	if err != nil {
-		return err
-	}
-	weed := &spinner{isolatedBench: b, name: "weed", start: m.startOn}
-	minio := &spinner{isolatedBench: b, name: "MinIO", start: b.minioOnSlowDisks}
-	if err := os.Setenv("MINIO_STORAGE_CLASS_STANDARD", "EC:2"); err != nil {
-		return err
-	}
-	for _, s := range []*spinner{weed, minio} {
-		if err := s.run(surviveDisks, func() error {
-			writes, err := s.put(16, 0, surviveObjects, 16<<20)
-			s.report("PUT of 16 MiB: seeks / flushes", goal{value: writes.seeks}, goal{value: writes.flushes})
-			all := writes
-			if s.name == weed.name && err == nil {
-				var encoding diskWork
-				encoding, err = m.encodeAll(s)
-				s.note("weed: bytes read and written to encode one byte", float64(encoding.ReadBytes+encoding.WrittenBytes)/(surviveObjects*16<<20), "")
-				all.ms += float64(encoding.BusyMicros) / 1e3 / surviveObjects
-			}
-			if err == nil {
-				s.report(row, goal{value: surviveDisks * writes.mbPerSecond(16<<20)}, goal{value: surviveDisks * all.mbPerSecond(16<<20)})
-			}
-			return err
-		}); err != nil {
-			return fmt.Errorf("%s: %w", s.name, err)
-		}
-	}
-	return nil
-}
-
-func (m *machineOfDisks) encodeAll(s *spinner) (diskWork, error) {
-	m.flags = append(m.flags, "-erasure.after=10s")
-	if err := s.restart(); err != nil {
-		return diskWork{}, err
-	}
-	return s.disks.during(func() error {
-		return m.waitFor(20*time.Minute, func() error {
-			var status client.ErasureStatus
-			if err := getJSON(m.url("/vol/erasure"), &status); err != nil {
-				return err
-			}
-			var coded uint64
-			for _, v := range status.Volumes {
-				if v.State == "coded" && v.Doing == "" {
-					coded += v.Size
-				}
-			}
-			if coded < surviveObjects*16<<20 {
-				return fmt.Errorf("not all volumes are coded: %+v", status.Volumes)
-			}
-			return nil
-		})
-	})
 }
 
 // The objects are stored in the metadata, and its three copies are several times as large as the memory.

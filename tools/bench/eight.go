@@ -1,0 +1,270 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"weed/client"
+	"weed/internal/wire"
+)
+
+// The rows of the tables for eight disks of which two may fail.
+const (
+	firstPuts     = "PUT of 16 MiB, at first"
+	sustainedPuts = "PUT of 16 MiB, sustained"
+	mediumPuts    = "PUT of 1 MiB, sustained, with 5 % deleted before the encoding"
+	rewrites      = "PUT of 16 MiB over old objects, sustained"
+	oneReader     = "cold GET of 16 MiB from shards, one client"
+	manyReaders   = "the same, 16 clients"
+	putSeeks      = "one PUT of 16 MiB: seeks / flushes"
+	encodingRate  = "MB per second: by the clock / that the busiest disk allows"
+	encodingBytes = "bytes read and written for each byte"
+	flashCost     = "CPU per PUT of 16 MiB, in ms / PUTs of 64 KiB per second"
+)
+
+const (
+	surviveDisks, surviveClients = 8, 16
+	surviveLarge, surviveMedium  = 96, 1024 // objects of 16 MiB, and of 1 MiB
+)
+
+// A survivor is a store that survives the loss of two of its eight disks.
+type survivor struct {
+	*spinner
+	machine *machineOfDisks // nil for MinIO, which writes its shards at once
+}
+
+// surviveFlags let no vacuum begin by itself.
+var surviveFlags = []string{"-survive=2", "-master.garbageThreshold=1"}
+
+func (b isolatedBench) eachSurvivor(measure func(survivor) error) error {
+	m, err := b.machineOfDisks(surviveFlags...)
+	if err = errors.Join(err, os.Setenv("MINIO_STORAGE_CLASS_STANDARD", "EC:2")); err != nil {
+		return err
+	}
+	stores := []survivor{{&spinner{isolatedBench: b, name: "weed", start: m.startOn}, m}}
+	if _, err := exec.LookPath(b.minio); err == nil {
+		stores = append(stores, survivor{spinner: &spinner{isolatedBench: b, name: "MinIO", start: b.minioOnSlowDisks}})
+	}
+	for _, s := range stores {
+		if err := measure(s); err != nil {
+			return fmt.Errorf("%s: %w", s.name, err)
+		}
+	}
+	return nil
+}
+
+// spinningSurvive compares -survive=2 and MinIO with two parity shards. weed pays for its encodings and vacuums later. They are measured
+// apart, with empty caches, and their time is added for the sustained rates.
+func (b isolatedBench) spinningSurvive() error {
+	return b.eachSurvivor(func(s survivor) error {
+		if err := s.run(surviveDisks, s.largeWrites, s.shardReads, s.overwrites); err != nil {
+			return err
+		}
+		return s.run(surviveDisks, s.mediumWrites)
+	})
+}
+
+// rates reports how fast a phase has handled so many bytes, with the goals for the clock and for the busiest disk.
+func (s survivor) rates(row string, p phase, bytes int, clock, busiest float64) {
+	mb := float64(bytes) / 1e6
+	s.report(row, goal{value: mb / p.clock.Seconds(), least: clock}, goal{value: mb / p.busiest.Seconds(), least: busiest})
+}
+
+// requests sends a request for each of some objects.
+func (s survivor) requests(method string, clients, size int, objects []int) (phase, error) {
+	c, body := newS3Client(s.g, clients), newS3Body(nil)
+	defer c.http.CloseIdleConnections()
+	if method == http.MethodPut {
+		body = randomBodies(1, size)[0]
+	}
+	if err := recycleMemory(6 * size * len(objects)); err != nil {
+		return phase{}, err
+	}
+	return s.disks.timed(func() error {
+		return c.each(len(objects), func(i int) error {
+			if method == http.MethodGet {
+				return c.getSized(spunKey(size, objects[i]), size)
+			}
+			return c.do(method, spunKey(size, objects[i]), body, skip)
+		})
+	})
+}
+
+// shuffled returns the numbers below n, in the same order in each run.
+func shuffled(n int) []int { return rand.New(rand.NewPCG(1, 2)).Perm(n) } //nolint:gosec // no secret
+
+// fill writes the objects, after a few that create the volumes and connections.
+func (s survivor) fill(count, size int) (phase, error) {
+	if err := s.disks.undelayed(func() error { _, err := s.put(surviveClients, 0, surviveClients, 512<<10); return err }); err != nil {
+		return phase{}, err
+	}
+	return s.requests(http.MethodPut, surviveClients, size, shuffled(count))
+}
+
+func (s survivor) largeWrites() error {
+	const bytes = surviveLarge * 16 << 20
+	writes, err := s.fill(surviveLarge, 16<<20)
+	if err != nil {
+		return err
+	}
+	s.rates(firstPuts, writes, bytes, 150, 200)
+	s.report(putSeeks, goal{value: float64(writes.Seeks) / surviveLarge}, goal{value: float64(writes.Flushes) / surviveLarge, most: 16})
+	encoding, err := s.encode(bytes, 0)
+	if err == nil {
+		s.rates(sustainedPuts, writes.then(encoding), bytes, 70, 90)
+	}
+	return err
+}
+
+func (s survivor) mediumWrites() error {
+	const bytes, deleted = surviveMedium << 20, surviveMedium / 20
+	writes, err := s.fill(surviveMedium, 1<<20)
+	if err != nil {
+		return err
+	}
+	if _, err := s.requests(http.MethodDelete, surviveClients, 1<<20, slices.Sorted(slices.Values(shuffled(surviveMedium)))[:deleted]); err != nil {
+		return err
+	}
+	encoding, err := s.encode(bytes, deleted<<20)
+	if err == nil {
+		s.rates(mediumPuts, writes.then(encoding), bytes, 60, 0)
+	}
+	return err
+}
+
+func (s survivor) shardReads() error {
+	if err := s.disks.undelayed(s.restart); err != nil {
+		return err
+	}
+	objects := rand.New(rand.NewPCG(3, 4)).Perm(surviveLarge) //nolint:gosec // not the order in which they were written
+	const warmUp, few = 12, 24
+	_, err1 := s.requests(http.MethodGet, warmUp, 16<<20, objects[:warmUp]) // the groups form, and servers connect
+	one, err2 := s.requests(http.MethodGet, 1, 16<<20, objects[warmUp:few])
+	many, err3 := s.requests(http.MethodGet, surviveClients, 16<<20, objects[few:])
+	if err := errors.Join(err1, err2, err3); err != nil {
+		return err
+	}
+	s.rates(oneReader, one, (few-warmUp)*16<<20, 90, 0)
+	s.rates(manyReaders, many, (surviveLarge-few)*16<<20, 300, 0)
+	return nil
+}
+
+// overwrites is one cycle of a store that stays equally full: the share of the objects at which a vacuum begins is replaced at random.
+func (s survivor) overwrites() error {
+	const replaced = surviveLarge * 3 / 10
+	writes, err := s.requests(http.MethodPut, surviveClients, 16<<20, rand.New(rand.NewPCG(5, 6)).Perm(surviveLarge)[:replaced]) //nolint:gosec // see above
+	if err != nil {
+		return err
+	}
+	vacuums, err := s.settle(replaced*16<<20, 0, "-master.garbageThreshold=0.001")
+	if err == nil {
+		s.rates(rewrites, writes.then(vacuums), replaced*16<<20, 0, 0)
+	}
+	return err
+}
+
+func (s survivor) encode(bytes int, garbage uint64) (phase, error) {
+	p, err := s.settle(garbage, 2*garbage+uint64(bytes)/50)
+	if s.machine != nil && err == nil {
+		s.rates(encodingRate, p, bytes, 140, 170)
+		s.report(encodingBytes, goal{value: float64(p.ReadBytes+p.WrittenBytes) / float64(bytes), most: 4.8})
+	}
+	return p, err
+}
+
+// settle waits for some garbage to show. Then it starts weed with empty caches, and measures until all volumes are in shards, and have
+// no more garbage than may be left.
+func (s survivor) settle(garbage, left uint64, flags ...string) (phase, error) {
+	m := s.machine
+	if m == nil {
+		return phase{}, nil
+	}
+	m.flags = slices.Concat(surviveFlags, flags, []string{"-erasure.after=1s"})
+	defer func() { m.flags = surviveFlags }()
+	if err := s.disks.undelayed(func() error {
+		if err := m.await(func(now upkeep) bool { return now.garbage >= garbage }); err != nil {
+			return err
+		}
+		return s.restart()
+	}); err != nil {
+		return phase{}, err
+	}
+	if err := m.await(func(now upkeep) bool { return now.working }); err != nil {
+		return phase{}, err
+	}
+	return s.disks.timed(func() error {
+		return m.await(func(now upkeep) bool { return !now.working && !now.plain && now.garbage <= left })
+	})
+}
+
+// upkeep is how far a store is with its encodings and vacuums.
+type upkeep struct {
+	working, plain bool // any volume
+	garbage        uint64
+}
+
+func (m *machineOfDisks) await(done func(upkeep) bool) error {
+	return m.waitFor(20*time.Minute, func() error {
+		var status client.ErasureStatus
+		var list struct {
+			Volumes struct {
+				DataCenters map[string]map[string]map[string][]wire.VolumeInfo
+			}
+		}
+		if err := errors.Join(getJSON(m.url("/vol/erasure"), &status), getJSON(m.url("/vol/status"), &list)); err != nil {
+			return err
+		}
+		var now upkeep
+		for _, v := range status.Volumes {
+			now.working = now.working || v.Doing != "" || v.State == client.ErasureEncoding
+		}
+		for _, copies := range list.Volumes.DataCenters["DefaultDataCenter"]["DefaultRack"] {
+			for _, c := range copies {
+				now.plain = now.plain || c.FileCount > 0 && c.ShardedBytes == 0
+				now.garbage += c.DeletedByteCount / 3
+			}
+		}
+		if !done(now) {
+			return fmt.Errorf("the volumes are %+v: %+v", now, status.Volumes)
+		}
+		return nil
+	})
+}
+
+// flashSurvive measures the same layout on directories of the machine's own disk, where the processors are the limit.
+func (b isolatedBench) flashSurvive() error {
+	if err := os.Setenv("MINIO_CI_CD", "on"); err != nil { // then it accepts several directories of one file system
+		return err
+	}
+	return b.eachSurvivor(func(s survivor) error { return b.on(onDisk, s.onFlash) })
+}
+
+func (s survivor) onFlash() (err error) {
+	if s.machine != nil {
+		s.machine.flags = append(slices.Clone(surviveFlags), "-disks.sameDevice")
+	}
+	if s.g, err = s.start(slices.Repeat(slowDisks{{dir: filepath.Join(s.dir, "d1")}}, surviveDisks)); err != nil {
+		return err
+	}
+	const large, small = 32, 2000
+	var costs, rates []float64
+	for round := range 1 + s.rounds { // the first round creates volumes and connections
+		before, err1 := s.g.familyCPU()
+		_, err2 := s.requests(http.MethodPut, surviveClients, 16<<20, shuffled((1 + s.rounds) * large)[round*large:][:large])
+		after, err3 := s.g.familyCPU()
+		p, err4 := s.requests(http.MethodPut, surviveClients, 64<<10, shuffled((1 + s.rounds) * small)[round*small:][:small])
+		if err := errors.Join(err1, err2, err3, err4); err != nil {
+			return err
+		}
+		costs, rates = append(costs, (after-before).Seconds()*1e3/large), append(rates, small/p.clock.Seconds())
+	}
+	s.report(flashCost, goal{value: median(costs[1:]), most: 160}, goal{value: median(rates[1:])})
+	return nil
+}
