@@ -125,6 +125,7 @@ type Client struct {
 	stalls   singleflight.Group // questions about puts that hang
 	silent   silentServers
 	progress progress
+	putTime  putTime
 	local    localPuts
 
 	master  atomic.Int32  // index of the master that answered last

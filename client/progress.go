@@ -31,12 +31,25 @@ func (p *progress) note(host, fid string) {
 	slot.Store(now)
 }
 
-// untilStalled returns how long it takes until the volume has stored nothing for stallAfter, or 0 if that is so already.
-func (p *progress) untilStalled(host, fid string) time.Duration {
+// untilStalled returns how long it takes until the volume has stored nothing for a time, or 0 if that is so already.
+func (p *progress) untilStalled(host, fid string, after time.Duration) time.Duration {
 	slot, now := p.slot(host, fid)
 	last := slot.Load()
 	if last>>32 != now>>32 {
 		return 0
 	}
-	return max(0, stallAfter-time.Duration(uint32(now)-uint32(last))*time.Millisecond)
+	return max(0, after-time.Duration(uint32(now)-uint32(last))*time.Millisecond)
 }
+
+// putTime is a moving average of the time that this client's successful puts have taken.
+type putTime struct{ mean atomic.Int64 }
+
+// note takes in a put. One put that has waited for a failover changes little, and so does an update that is lost in a race.
+func (t *putTime) note(took time.Duration) {
+	mean := t.mean.Load()
+	t.mean.Store(mean + (int64(min(took, time.Second))-mean)/8)
+}
+
+// patience returns how long a put may take before it counts as stalled. Where all puts are slow, the servers are busy, and would also be
+// late for a probe. To send their blobs again would make that worse.
+func (t *putTime) patience() time.Duration { return max(stallAfter, 3*time.Duration(t.mean.Load())) }

@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// stallAfter is how long the put of a new blob may take before the masters are asked about it, and asked again.
+	// stallAfter is how long the put of a new blob may take at least, before the masters are asked about it, and asked again.
 	stallAfter = 300 * time.Millisecond
 	// stallTimeout bounds such a question. The leader may have to make a volume before it answers.
 	stallTimeout = 2 * time.Second
@@ -51,10 +51,11 @@ func (c *Client) sendNew(ctx context.Context, opts AssignOptions, fid string, o 
 func (c *Client) unlessStalled(ctx context.Context, opts AssignOptions, host, fid string, put func(context.Context) error) error {
 	attempt, giveUp := context.WithCancel(ctx)
 	defer giveUp()
-	watch := time.AfterFunc(stallAfter, func() {
+	began := time.Now()
+	watch := time.AfterFunc(c.putTime.patience(), func() {
 		defer giveUp()
 		for {
-			wait := c.progress.untilStalled(host, fid)
+			wait := c.progress.untilStalled(host, fid, c.putTime.patience())
 			if wait == 0 && c.goesElsewhere(attempt, opts, host, fid) {
 				return
 			}
@@ -70,6 +71,7 @@ func (c *Client) unlessStalled(ctx context.Context, opts AssignOptions, host, fi
 	switch {
 	case err == nil:
 		c.progress.note(host, fid)
+		c.putTime.note(time.Since(began))
 	case ctx.Err() != nil:
 	case attempt.Err() != nil:
 		return fmt.Errorf("%s: %w", host, errStalled)

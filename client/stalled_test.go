@@ -33,9 +33,9 @@ func TestProgress(t *testing.T) {
 		var p progress
 		p.note("a:1", "1,01637037d6")
 		<-time.After(stallAfter / 3)
-		got := []time.Duration{p.untilStalled("a:1", "1,02637037d6"), p.untilStalled("b:1", "1,02637037d6"), p.untilStalled("a:1", "2,02637037d6")}
+		got := []time.Duration{p.untilStalled("a:1", "1,02637037d6", stallAfter), p.untilStalled("b:1", "1,02637037d6", stallAfter), p.untilStalled("a:1", "2,02637037d6", stallAfter)}
 		<-time.After(stallAfter)
-		if got = append(got, p.untilStalled("a:1", "1,02637037d6")); !slices.Equal(got, []time.Duration{stallAfter / 3 * 2, 0, 0, 0}) {
+		if got = append(got, p.untilStalled("a:1", "1,02637037d6", stallAfter)); !slices.Equal(got, []time.Duration{stallAfter / 3 * 2, 0, 0, 0}) {
 			t.Error(got)
 		}
 	})
@@ -98,5 +98,25 @@ func TestSubmitAsksAboutAPutThatHangs(t *testing.T) {
 				t.Errorf("stored under %s and gave up %v (%v), want %s and %v", got.FID, abandoned, err, row.fid, row.abandoned)
 			}
 		})
+	}
+}
+
+func TestPatienceFollowsTheLoad(t *testing.T) {
+	var usual putTime
+	for _, phase := range []struct {
+		puts       int
+		took, want time.Duration
+	}{
+		{1, time.Minute, 400 * time.Millisecond},
+		{100, 400 * time.Millisecond, 1200 * time.Millisecond},
+		{100, time.Minute, 3 * time.Second},
+		{20, time.Millisecond, stallAfter},
+	} {
+		for range phase.puts {
+			usual.note(phase.took)
+		}
+		if got := usual.patience().Round(100 * time.Millisecond); got != phase.want {
+			t.Errorf("after %d puts of %v: %v, want %v", phase.puts, phase.took, got, phase.want)
+		}
 	}
 }

@@ -33,6 +33,13 @@ func growth(copies, free, open int) int {
 	return max(1, min(count, max(free/8, min(open, free/4))/copies))
 }
 
+// growthForDisks is growth where each disk is a server. It gives each disk two copies or a little less. With one copy, a disk would idle
+// between two batches. Each further copy makes the batches smaller, and one disk with more copies than the others would hold them all up.
+func growthForDisks(copies, free, disks int) int {
+	const mostVolumes = 32
+	return min(2*disks/copies, free/8/copies, mostVolumes)
+}
+
 // Reservation is a place for one new volume: a slot on each of Servers is kept for it until Settle or
 // Release.
 type Reservation struct {
@@ -59,6 +66,9 @@ func (t *Tree) Reserve(key LayoutKey, pref Preference, count int) ([]*Reservatio
 	}
 	if count <= 0 {
 		count = growth(key.Placement.Copies(), free, open)
+		if t.machines != nil {
+			count = max(count, growthForDisks(key.Placement.Copies(), free, open))
+		}
 	}
 	p := placer{tree: t, pref: pref, placement: key.Placement, given: map[any]int{}}
 	var plans []*Reservation

@@ -294,6 +294,7 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 		first = (first + 1) % len(p.paths)
 	}
 	p.filer.Masters, p.filer.MaxConns, p.filer.Near = masters, httpx.DefaultMaxConns()/2, set.Machine
+	p.filer.BufferBytes = diskBuffers(MemoryLimit(), len(p.paths))
 	return p.run(ctx, logger, &servers{
 		front:     &front{dir: p.paths[first], volume: p.volumeAt(first, len(set.Seats)), secret: func() (*secret.Secret, error) { return p.guard.Trust.Secret(), nil }},
 		supervise: func(ctx context.Context) error { return supervisor.Run(ctx, cfg) }})

@@ -147,7 +147,8 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	if g.serves {
-		cfg.UploadTime, cfg.LifecycleDay, cfg.BufferBytes = g.uploadTime, g.cfg.LifecycleDay, gatewayBuffers(MemoryLimit())
+		cfg.UploadTime, cfg.LifecycleDay = g.uploadTime, g.cfg.LifecycleDay
+		cfg.BufferBytes = max(cfg.BufferBytes, gatewayBuffers(MemoryLimit()))
 		defer holdHeapRoom()()
 	}
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"log/slog"
 	"os"
 	"runtime"
@@ -48,6 +49,14 @@ func gatewayBuffers(limit int64) int64 {
 		return gatewayBufferBytes
 	}
 	return min(max(limit/8, minUploadMB<<20), gatewayBufferBytes)
+}
+
+// A spinning disk needs about 16 MiB for each sync to reach its rate, and as much should wait for the next sync.
+const bufferBytesPerDisk, mostBufferBytes = 32 << 20, 512 << 20
+
+// diskBuffers returns the memory for the chunks of a machine with several disks. Its gateway has only a quarter of a limit.
+func diskBuffers(limit int64, disks int) int64 {
+	return min(int64(disks)*bufferBytesPerDisk, mostBufferBytes, cmp.Or(limit/16, mostBufferBytes))
 }
 
 // ballastBytes is how much garbage may gather between two collections, at least.

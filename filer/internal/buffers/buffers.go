@@ -148,6 +148,9 @@ func (p *Pool) Forget(b []byte) {
 	p.available.Release(int64(cap(b)))
 }
 
+// Total returns the size of the pool in bytes.
+func (p *Pool) Total() int64 { return p.total }
+
 // InUse returns the bytes of the buffers that were not given back.
 func (p *Pool) InUse() int64 {
 	p.mu.Lock()

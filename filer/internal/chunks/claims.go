@@ -19,11 +19,11 @@ import (
 const (
 	smallClaim = 256 // fids in a claim for small chunks
 	largeClaim = 32  // fids in a claim for large chunks: fewer, so that the chunks spread over volumes
-	// stripes is the number of claims that runs of large chunks use in turns. A volume writes and syncs one batch at a time, so it takes
-	// several volumes to keep the disk and the processors busy.
-	stripes        = 4
-	largeFromBytes = 512 << 10
-	claimIdle      = 5 * time.Minute // a claim that is unused for this long is released
+	// Runs of large chunks use several claims in turns, which are called stripes. A volume writes and syncs one batch at a time, so it takes
+	// several volumes to keep the disks and the processors busy. There is a stripe for every stripeBytes of buffers.
+	fewestStripes, stripeBytes = 4, 2 * runBytes
+	largeFromBytes             = 512 << 10
+	claimIdle                  = 5 * time.Minute // a claim that is unused for this long is released
 )
 
 // Placement decides where a chunk may be stored. The zero value leaves the choice to the masters.
@@ -31,7 +31,7 @@ type Placement struct {
 	Collection, Replication, TTL, DataCenter, Rack, DataNode string
 
 	large  bool
-	stripe uint32 // for large chunks; less than stripes
+	stripe uint32 // for large chunks
 	Bucket bool   // the chunk belongs to an S3 object
 	Inline bool   // a small content may be stored in its record
 }
@@ -41,7 +41,9 @@ func (at *Placement) options(near string) client.AssignOptions {
 		DataCenter: at.DataCenter, Rack: at.Rack, DataNode: at.DataNode, Near: near, Streams: at.large && near != ""}
 }
 
-func (s *Store) nextStripe() uint32 { return s.runs.Add(1) % stripes }
+func (s *Store) nextStripe() uint32 {
+	return s.runs.Add(1) % uint32(max(fewestStripes, s.cfg.Buffers.Total()/stripeBytes))
+}
 
 // slot is a fid to upload to. Every slot must be settled, used or not.
 type slot struct {
