@@ -2,6 +2,7 @@ package topology
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -142,5 +143,27 @@ func TestBalanceKeepsCopiesOnTheirMachines(t *testing.T) {
 	moves := f.Balance(100)
 	if len(moves) != 4 || slices.ContainsFunc(moves, func(m Move) bool { return m.From != "a:1" }) {
 		t.Errorf("got %v, want four moves within the machine a", moves)
+	}
+}
+
+func TestGrowthGivesEachDiskUpToTwoCopies(t *testing.T) {
+	f := newFixture(t)
+	var recorded []Location
+	for disk := range 8 {
+		s := newServer(fmt.Sprint("m:", disk), "a", "r", 600)
+		s.hb.Machine = "m"
+		recorded = append(recorded, LocationOf(&s.hb))
+		f.beat(s.full())
+	}
+	f.SetMachines(CountMachines(recorded, 0))
+	plans, err := f.Reserve(LayoutKey{Placement: blob.Placement{Servers: 2}}, Preference{}, 0)
+	copies := map[string]int{}
+	for _, plan := range plans {
+		for _, at := range plan.Servers {
+			copies[at.URL]++
+		}
+	}
+	if got := slices.Sorted(maps.Values(copies)); !slices.Equal(got, []int{1, 2, 2, 2, 2, 2, 2, 2}) {
+		t.Errorf("the disks get %v copies: %v", got, err)
 	}
 }

@@ -47,23 +47,76 @@ func TestLogWithoutGarbageStaysInPlace(t *testing.T) {
 
 func TestLogWithGarbageIsCopied(t *testing.T) {
 	c := filled(t)
-	done, err := c.Compact(CompactOptions{InPlace: true})
+	done, err := c.Compact(CompactOptions{InPlace: true, KeepBytes: int64(c.Status().DeletedBytes) / 2})
 	if must(t, err); done.Revision != 1 || done.After >= done.Before {
 		t.Errorf("%+v", done)
 	}
 	c.restarted().wantFilled()
 }
 
+// orderToFollow returns how other copies follow a survey of c that may keep any garbage.
+func (c *copyOnDisk) orderToFollow() CompactOptions {
+	c.t.Helper()
+	planned, err := c.Survey(CompactOptions{InPlace: true, KeepBytes: c.SizeBytes()})
+	must(c.t, err)
+	return CompactOptions{Follow: &planned, Records: c.SurveyedRecords(planned)}
+}
+
 func TestCopiesAreComparedInPlace(t *testing.T) {
 	primary := withoutGarbage(t)
-	planned, err := primary.Survey(CompactOptions{InPlace: true})
-	must(t, err)
-	// No checksum of a blob covers the name.
-	other := primary.restarted(func(c *copyOnDisk) {
-		must(t, c.disk.Corrupt("/d/7.dat", int64(bytes.Index(c.file(".dat"), []byte("a name"))), 1))
-	})
-	if _, err := other.Compact(CompactOptions{Follow: &planned}); !errors.Is(err, storage.ErrCopiesDiffer) || other.Origin() != (storage.Origin{}) {
+	same, other := primary.restarted(), primary.restarted()
+	follow := primary.orderToFollow()
+	follow.Turn = func(int) error { return errors.New("the log is read, although its index is that of the primary") }
+	_, err := same.Compact(follow)
+	if must(t, err); same.Origin() != *follow.Follow {
+		t.Errorf("the origin is %+v", same.Origin())
+	}
+
+	primary.put(51, []byte("one"))
+	other.put(51, []byte("two"))
+	if _, err := other.Compact(primary.orderToFollow()); !errors.Is(err, storage.ErrCopiesDiffer) || other.Origin() != (storage.Origin{}) {
 		t.Errorf("%v, and the origin is %+v", err, other.Origin())
+	}
+}
+
+// No checksum in the log covers a blob's name, and no other copy reads its log.
+func TestSurveyComparesRecordsWithTheirSums(t *testing.T) {
+	c := withoutGarbage(t)
+	flip(".dat", int64(bytes.Index(c.file(".dat"), []byte("a name"))), 1)(c)
+	_, err := c.Survey(CompactOptions{InPlace: true})
+	if damage, ok := errors.AsType[*storage.CorruptError](err); !ok || damage.Offset != storage.SuperblockSize {
+		t.Errorf("%v, want damage in the first record", err)
+	}
+}
+
+func TestLittleGarbageGoesIntoTheShards(t *testing.T) {
+	primary := filled(t)
+	log, deleted, follow := primary.file(".dat"), primary.Status().DeletedBytes, primary.orderToFollow()
+	for _, c := range []*copyOnDisk{primary.restarted(), primary.restarted(without(".crc")), primary} {
+		_, err := c.Compact(follow)
+		if must(t, err); !bytes.Equal(c.file(".dat"), log) || c.Origin() != *follow.Follow {
+			t.Fatalf("the log was written again, with the origin %+v", c.Origin())
+		}
+		must(t, c.UseShards(c.cut(), holders))
+		for _, c := range []*copyOnDisk{c.restarted(), c.restarted(without(".idx", ".crc")), c} {
+			if c.wantFilled(); c.Status().DeletedBytes != deleted {
+				t.Errorf("%d bytes count as garbage, want %d", c.Status().DeletedBytes, deleted)
+			}
+			done, err := c.Compact(CompactOptions{})
+			if must(t, err); done.After >= done.Before {
+				t.Errorf("a vacuum leaves the garbage: %+v", done)
+			}
+			c.wantFilled()
+		}
+	}
+}
+
+func TestDamagedGarbageIsDropped(t *testing.T) {
+	c := withoutGarbage(t)
+	c.put(9, nil)
+	flip(".dat", int64(bytes.Index(c.file(".dat"), dataOf(9)))+3, 1)(c)
+	if follow := c.orderToFollow(); follow.Follow.Skipped == 0 || follow.Records != 0 {
+		t.Errorf("%+v keeps the damage", *follow.Follow)
 	}
 }
 

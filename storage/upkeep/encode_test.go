@@ -313,3 +313,18 @@ func TestCompactionSucceedsOnceLostBlobsAreGivenUp(t *testing.T) {
 		t.Errorf("%d blobs are left, %d were lost", live, len(lost))
 	}
 }
+
+func TestOnlyTheFirstPlanTrustsTheCompaction(t *testing.T) {
+	c := filled(t)
+	_, err := c.Compact(CompactOptions{})
+	must(t, err)
+	var read [2]int64
+	var codes [2]*erasure.Code
+	for i := range codes {
+		codes[i], err = c.Plan(9, erasure.Scheme{Data: 6, Parity: 2}, func(n int) error { read[i] += int64(n); return nil })
+		must(t, err)
+	}
+	if size := c.SizeBytes(); read[0] > size/100 || read[1] < size || !slices.Equal(codes[0].Pieces, codes[1].Pieces) {
+		t.Errorf("two plans have read %v of %d bytes, and give %v and %v", read, size, codes[0].Pieces, codes[1].Pieces)
+	}
+}

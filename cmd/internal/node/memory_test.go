@@ -51,3 +51,11 @@ func TestGatewayBuffers(t *testing.T) {
 		}
 	}
 }
+
+func TestBuffersFollowTheDisks(t *testing.T) {
+	for _, c := range []struct{ limitMB, disks, wantMB int64 }{{0, 8, 256}, {0, 60, 512}, {1024, 8, 64}, {8192, 4, 128}} {
+		if got := diskBuffers(c.limitMB<<20, int(c.disks)) >> 20; got != c.wantMB {
+			t.Errorf("%+v: %d MiB", c, got)
+		}
+	}
+}

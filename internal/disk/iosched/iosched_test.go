@@ -207,3 +207,36 @@ func TestParseClass(t *testing.T) {
 		t.Errorf("an unknown class became %v, %v", c, ok)
 	}
 }
+
+// Jobs that took turns after each piece would spend much of the disk's time on seeks.
+func TestRunsKeepTheDiskAtItsRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const jobs, runs, runBytes = 8, 20, 8 << 20
+		m, began := spinning(), time.Now()
+		for job := range jobs {
+			m.users.Go(func() {
+				for range runs {
+					_ = m.Run(t.Context(), Upkeep, 0, runBytes, func(_, n int64) error { m.call(&job, int(n)); return nil })
+				}
+			})
+		}
+		m.users.Wait()
+		if share := jobs * runs * runBytes / m.rate / time.Since(began).Seconds(); share < 0.85 {
+			t.Errorf("the jobs get %.2f of the disk's rate", share)
+		}
+	})
+}
+
+func TestStuckRunHoldsUpOthersBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, began := spinning(), time.Now()
+		go func() {
+			_ = m.Run(t.Context(), Upkeep, 0, 1, func(_, _ int64) error { <-t.Context().Done(); return nil })
+		}()
+		synctest.Wait()
+		err := m.Run(t.Context(), Upkeep, 0, 1, func(_, _ int64) error { return errors.ErrUnsupported })
+		if !errors.Is(err, errors.ErrUnsupported) || time.Since(began) != maxQueue {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}

@@ -302,12 +302,14 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 
 func TestEncodingBesideTheLastRelease(t *testing.T) { encodeBeside(t, releases.Last) }
 
-// encodeBeside encodes and decodes a volume whose servers are partly of a release.
+// encodeBeside has the master of a release encode a volume whose servers are partly of that release. Then the master is upgraded. It
+// rebuilds shards and decodes the volume, and postpones the next encoding.
 func encodeBeside(t *testing.T, release string) {
 	t.Parallel()
 	program := releases.Program(t, release)
-	c := testcluster.New(t)
-	master := c.StartMaster()
+	c, place, upgraded := testcluster.New(t), testcluster.FreePlace(t), filepath.Join(t.TempDir(), "upgraded")
+	place.Wrap = []string{"sh", "-c", `mark=$1; shift; [ -e "$mark" ] && exec "$@"; shift; exec "$0" "$@"`, program, upgraded}
+	master := c.StartMasterAt(place)
 	for range 2 {
 		old := &testcluster.Server{Addr: testcluster.FreeAddr(t), Dir: t.TempDir()}
 		p, err := testproc.Start(exec.CommandContext(t.Context(), program, "volume", "-ip=127.0.0.1", "-port="+portIn(old.Addr), "-dir="+old.Dir,
@@ -328,6 +330,18 @@ func encodeBeside(t *testing.T, release string) {
 		t.Logf("%s has revision %d", v.Addr, info.CompactRevision) // 0 after a new primary, 1 after a primary of 0.4.0
 	}
 	f.wantAll()
+	master.Term()
+	if err := os.WriteFile(upgraded, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	master.Restart()
+	for _, v := range c.Volumes[:2] { // one of each release
+		shards, _ := filepath.Glob(filepath.Join(v.Dir, "*.shard"))
+		if err := os.Remove(shards[0]); err != nil {
+			t.Fatal(err)
+		}
+		testcluster.WaitFor(t, "the shard is rebuilt", func() error { _, err := os.Stat(shards[0]); return err })
+	}
 	inShell(t, c, "erasure.set -volume="+f.volume+" copies", "is copies now")
 	testcluster.WaitFor(t, "the shards are gone", func() error {
 		at, err := lookAtVolume(c.Volumes, f.volume)
@@ -337,4 +351,11 @@ func encodeBeside(t *testing.T, release string) {
 		return err
 	})
 	f.wantAll()
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
+	testcluster.WaitFor(t, "the encoding waits for the upgrade", func() error {
+		if status := testcluster.Do(http.MethodGet, master.URL("/vol/erasure"), ""); !strings.Contains(string(status.Body), "runs 0.5.0 or older") {
+			return status.Err()
+		}
+		return nil
+	})
 }
