@@ -2,6 +2,7 @@ package erasure
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -9,8 +10,8 @@ import (
 )
 
 const (
-	// maxLeadBytes is how far a builder may be ahead of the slowest builder. The page cache has to keep so much of each piece.
-	maxLeadBytes = 2 * vfs.RunBytes
+	// maxLeadBytes is how far a builder may be ahead of the slowest builder. The page cache has to keep that and one run of each piece.
+	maxLeadBytes = vfs.RunBytes / 2
 	// feedPatience bounds the wait for a slower builder. A builder that has not asked for so long holds up nobody.
 	feedPatience = 5 * time.Second
 )
@@ -43,7 +44,7 @@ type builder struct {
 
 // NewFeed returns a feed without builders.
 func NewFeed(code *Code) *Feed {
-	return &Feed{code: code, loading: make([]sync.Mutex, code.Data), builders: make([]builder, code.Shards()), moved: make(chan struct{})}
+	return &Feed{code: code, loading: make([]sync.Mutex, code.Data), moved: make(chan struct{})}
 }
 
 // Code returns the code that is fed.
@@ -56,22 +57,14 @@ func (f *Feed) Read(from Plain, runs vfs.Runs, number int, p []byte, offset int6
 	if number < 0 || number >= code.Shards() || offset < 0 || length == 0 || offset > code.ShardBytes(number)-length {
 		return fmt.Errorf("%w: %w", ErrNoShard, errRange)
 	}
-	for timeout := time.After(feedPatience); timeout != nil; {
-		moved := f.advance(number, offset, length)
-		if moved == nil {
-			break
-		}
-		select {
-		case <-moved:
-		case <-timeout:
-			timeout = nil
-		}
-	}
+	slowest := f.awaitOthers(number, offset, length)
 	for piece := range code.Data {
 		if piece != number && number < code.Data {
 			continue
 		}
-		if err := f.preload(from, runs, piece, offset, length); err != nil {
+		begin := code.PieceAt(piece)
+		pass := vfs.Pass{Begin: begin, End: begin + code.Pieces[piece].Bytes, Done: begin + slowest, Runs: runs}
+		if err := f.preload(from, pass, piece, offset, length); err != nil {
 			return err
 		}
 	}
@@ -82,10 +75,28 @@ func (f *Feed) Read(from Plain, runs vfs.Runs, number int, p []byte, offset int6
 	return r.Compute(number, p, offset)
 }
 
-// advance notes a request. If its builder is too far ahead, the result is closed when any builder has moved. Otherwise it is nil.
-func (f *Feed) advance(number int, offset, length int64) <-chan struct{} {
+// awaitOthers holds a request back while it is too far ahead. It returns the offset of the slowest builder.
+func (f *Feed) awaitOthers(number int, offset, length int64) int64 {
+	for timeout := time.After(feedPatience); ; {
+		slowest, moved := f.advance(number, offset, length)
+		if offset <= slowest+maxLeadBytes {
+			return slowest
+		}
+		select {
+		case <-moved:
+		case <-timeout:
+			return slowest
+		}
+	}
+}
+
+// advance notes a request. moved is closed when any builder has moved again.
+func (f *Feed) advance(number int, offset, length int64) (slowest int64, moved <-chan struct{}) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	if f.builders == nil { // the others are about to begin, too
+		f.builders = slices.Repeat([]builder{{at: time.Now()}}, f.code.Shards())
+	}
 	next := builder{offset, time.Now()}
 	if offset+length == f.code.ShardBytes(number) {
 		next = builder{}
@@ -95,22 +106,22 @@ func (f *Feed) advance(number int, offset, length int64) <-chan struct{} {
 		f.moved = make(chan struct{})
 	}
 	f.builders[number] = next
+	slowest = offset
 	for _, other := range f.builders {
-		if offset > other.offset+maxLeadBytes && time.Since(other.at) < feedPatience {
-			return f.moved
+		if time.Since(other.at) < feedPatience {
+			slowest = min(slowest, other.offset)
 		}
 	}
-	return nil
+	return slowest, f.moved
 }
 
-func (f *Feed) preload(from Plain, runs vfs.Runs, piece int, offset, length int64) error {
+func (f *Feed) preload(from Plain, pass vfs.Pass, piece int, offset, length int64) error {
 	if within := offset % vfs.RunBytes; within != 0 && within+length <= vfs.RunBytes {
 		return nil // this builder has loaded the run before, and need not wait for the next run of a faster builder
 	}
 	f.loading[piece].Lock()
 	defer f.loading[piece].Unlock()
-	begin := f.code.PieceAt(piece)
-	return from.Preload(vfs.Pass{Begin: begin, End: begin + f.code.Pieces[piece].Bytes, Runs: runs}, begin+offset, length)
+	return from.Preload(pass, pass.Begin+offset, length)
 }
 
 // pieces shows a plain copy as the holder of all data shards.

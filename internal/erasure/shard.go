@@ -139,7 +139,7 @@ func writeShard(f vfs.File, h *Header, from *blocks, runs vfs.Runs) error {
 	if _, err := f.WriteAt(h.Bytes(), 0); err != nil {
 		return err
 	}
-	behind := vfs.WriteBehind{File: f, Runs: runs}
+	behind := vfs.WriteBehind{File: f, Runs: runs, Cold: true}
 	defer func() { _ = behind.Wait() }() // after an error
 	in, out := takeBuffer(), takeBuffer()
 	defer buffers.Put(in)

@@ -88,7 +88,7 @@ func (x *compaction) sumRecords() uint64 {
 // all: too much has expired, or some garbage is damaged.
 func (x *compaction) readInPlace(live *index.Map, garbage int64) (bool, error) {
 	at, follows := x.from.Super.Length(), x.options.Follow != nil
-	log := inPass{x.from.Dat, vfs.Pass{Begin: at, End: x.read, Runs: x.options.Runs}}
+	log := &inPass{x.from.Dat, vfs.Pass{Begin: at, End: x.read, Runs: x.options.Runs}}
 	scanner := &record.Scanner{File: log, Version: x.from.Super.Version, End: x.read, Window: make([]byte, min(wideWindowBytes, x.read))}
 	keeps := func() bool { return follows || garbage <= x.options.KeepBytes }
 	x.trail, x.origin.Sum = erasure.NewTrail(x.read), 0
@@ -113,6 +113,7 @@ func (x *compaction) readInPlace(live *index.Map, garbage int64) (bool, error) {
 			return false, err
 		}
 		at += r.Length
+		log.pass.Done = at
 	}
 	return keeps(), nil
 }
@@ -123,7 +124,7 @@ type inPass struct {
 	pass vfs.Pass
 }
 
-func (f inPass) ReadAt(p []byte, offset int64) (int, error) {
+func (f *inPass) ReadAt(p []byte, offset int64) (int, error) {
 	if err := f.pass.Preload(f.File, offset, int64(len(p))); err != nil {
 		return 0, err
 	}

@@ -67,13 +67,18 @@ const RunBytes = 8 << 20
 // only a small buffer. A Pass has no state, and each request of a remote reader may have its own.
 type Pass struct {
 	Begin, End int64
-	Runs       Runs
+	// Done is where the bytes end that are not needed again. They leave the page cache, so that they push out no run that is still needed.
+	Done int64
+	Runs Runs
 }
 
 // Preload comes before a read. It loads the runs that begin within the range of that read. The error is that of Runs.
 func (p Pass) Preload(f File, offset, length int64) (err error) {
 	first := p.Begin + (offset-p.Begin+RunBytes-1)/RunBytes*RunBytes
 	for at := first; at < min(offset+length, p.End) && err == nil; at += RunBytes {
+		if p.Done > p.Begin {
+			Uncache(f, p.Begin, p.Done-p.Begin)
+		}
 		if n := min(RunBytes, p.End-at); !Cached(f, at, n) {
 			err = p.Runs(at, n, func(offset, n int64) error {
 				Load(f, offset, n)
@@ -86,7 +91,7 @@ func (p Pass) Preload(f File, offset, length int64) (err error) {
 
 const (
 	// behindBatchBytes is how much a WriteBehind collects. A job that reads the same disk then needs few seeks.
-	behindBatchBytes = 16 << 20
+	behindBatchBytes = RunBytes
 	behindPieceBytes = 1 << 20
 )
 
@@ -98,6 +103,7 @@ type WriteBehind struct {
 	File File
 	// Runs schedules the writes, in another goroutine. Its error ends the work. It may be nil.
 	Runs Runs
+	Cold bool  // nobody reads the file from the page cache soon, so what is written leaves it
 	From int64 // where the next batch begins
 
 	running chan error // of the batch in flight, nil for none
@@ -135,6 +141,9 @@ func (w *WriteBehind) write(from, end int64) error {
 	runs := w.Runs
 	if runs == nil {
 		runs = InTurns(nil)
+	}
+	if w.Cold {
+		defer Uncache(w.File, 0, end)
 	}
 	return runs(from, end-from, func(offset, n int64) error { return WriteBack(w.File, offset, n) })
 }

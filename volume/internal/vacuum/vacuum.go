@@ -31,8 +31,8 @@ type Compactor struct {
 	repairer Repairer
 	wake     chan struct{} // capacity 1
 
-	mu    sync.Mutex             // guards what follows
-	disks map[string]*sync.Mutex // by directory
+	mu    sync.Mutex // guards what follows
+	disks map[diskLock]*sync.Mutex
 	queue []*compaction
 	jobs  map[blob.VolumeID]*compaction // queued, running, or finished and not yet reported
 }
@@ -70,7 +70,7 @@ type Repairer interface {
 
 // New returns a compactor that is not running yet.
 func New(cfg Config, node *core.Node, repairer Repairer) *Compactor {
-	return &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), disks: map[string]*sync.Mutex{}, jobs: map[blob.VolumeID]*compaction{}}
+	return &Compactor{cfg: cfg, node: node, repairer: repairer, wake: make(chan struct{}, 1), disks: map[diskLock]*sync.Mutex{}, jobs: map[blob.VolumeID]*compaction{}}
 }
 
 // order returns the known compaction of a volume, even one with other options, or queues a new one.
@@ -131,22 +131,29 @@ func (c *Compactor) Run(ctx context.Context) {
 	}
 }
 
-// diskOf returns the lock that a compaction of a volume holds.
-func (c *Compactor) diskOf(id blob.VolumeID) *sync.Mutex {
-	dir := ""
+// diskLock names a lock. Surveys take no space, and have their own lock. So a copy that only has to write its new origin does not wait
+// for the reading of another volume.
+type diskLock struct {
+	dir    string
+	survey bool
+}
+
+// diskOf returns the lock that a compaction or a survey of a volume holds.
+func (c *Compactor) diskOf(id blob.VolumeID, survey bool) *sync.Mutex {
+	key := diskLock{survey: survey}
 	if v, ok := c.node.Store.Volume(id); ok {
-		dir = v.Directory()
+		key.dir = v.Directory()
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.disks[dir] == nil {
-		c.disks[dir] = new(sync.Mutex)
+	if c.disks[key] == nil {
+		c.disks[key] = new(sync.Mutex)
 	}
-	return c.disks[dir]
+	return c.disks[key]
 }
 
 func (c *Compactor) runJob(ctx context.Context, job *compaction) {
-	disk := c.diskOf(job.id)
+	disk := c.diskOf(job.id, job.survey)
 	disk.Lock()
 	defer disk.Unlock()
 	job.err = c.compactUnlessBroken(ctx, job)
@@ -193,7 +200,7 @@ func (c *Compactor) compactHollow(ctx context.Context) {
 
 // isIdle reports whether no compaction runs on the disk of a volume. A compaction that runs may have made the log hollow itself.
 func (c *Compactor) isIdle(id blob.VolumeID) bool {
-	disk := c.diskOf(id)
+	disk := c.diskOf(id, false)
 	if !disk.TryLock() {
 		return false
 	}
