@@ -1,6 +1,7 @@
 package chunks
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -41,8 +42,28 @@ func (at *Placement) options(near string) client.AssignOptions {
 		DataCenter: at.DataCenter, Rack: at.Rack, DataNode: at.DataNode, Near: near, Streams: at.large && near != ""}
 }
 
-func (s *Store) nextStripe() uint32 {
-	return s.runs.Add(1) % uint32(max(fewestStripes, s.cfg.Buffers.Total()/stripeBytes))
+// nextStripe returns the stripe for the next run of large chunks. Several stripes may have claims on one volume. So it is the volumes
+// that take turns, and the disks of such a volume do not get twice the work.
+func (c *claims) nextStripe(at Placement) uint32 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.runs++
+	at.Inline, at.stripe = false, uint32(c.runs%uint64(c.stripes))
+	best := c.open[at]
+	if best == nil {
+		return at.stripe
+	}
+	for at.stripe = range c.stripes {
+		if n := c.open[at]; n != nil && cmp.Or(cmp.Compare(n.lastRun, best.lastRun), cmp.Compare(best.next, n.next)) < 0 {
+			best = n
+		}
+	}
+	for at.stripe = range c.stripes {
+		if n := c.open[at]; n != nil && n.first.Volume == best.first.Volume {
+			n.lastRun = c.runs
+		}
+	}
+	return best.key.stripe
 }
 
 // slot is a fid to upload to. Every slot must be settled, used or not.
@@ -68,6 +89,7 @@ type claim struct {
 	closed  bool
 	spare   *claim // created in advance, to replace this claim
 	touched time.Time
+	lastRun uint64 // the last run that has gone to its volume
 }
 
 // claims hands out fids. It keeps at most one open claim for each placement.
@@ -77,12 +99,14 @@ type claims struct {
 	owner    string
 	near     string // see Config.Near
 	lifetime time.Duration
+	stripes  uint32
 	cleaner  *cleaner
 	now      func() time.Time
 
 	mu    sync.Mutex
 	open  map[Placement]*claim
 	fills map[Placement]*fill
+	runs  uint64 // counts the runs of large chunks
 }
 
 // fill is a claim that is being created. The other fields are final when done is closed.

@@ -56,7 +56,6 @@ type Store struct {
 	lost          lostChunks
 	marks         atomic.Pointer[Marks]
 
-	runs               atomic.Uint32 // counts the runs of large chunks, to choose their stripe
 	putBytes, getBytes atomic.Uint64
 }
 
@@ -68,7 +67,8 @@ func New(cfg Config) *Store {
 	s.drops = newDropper(s)
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
 	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), near: cfg.Near, lifetime: cfg.ClaimTime, cleaner: s.cleaner,
-		now: cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
+		stripes: uint32(max(fewestStripes, cfg.Buffers.Total()/stripeBytes)),
+		now:     cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
 	if s.can.Reads != nil {
 		s.can.Reads.ShareReads(s.reads.among)
 	}

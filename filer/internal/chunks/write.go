@@ -130,7 +130,7 @@ func (s *Store) storeOne(ctx context.Context, content *payload, at Placement, mi
 		return []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
 	}
 	if at.large = len(data) >= largeFromBytes; at.large {
-		at.stripe = s.nextStripe()
+		at.stripe = s.claims.nextStripe(at)
 	}
 	c, taken, err := s.uploadChunk(ctx, content, at, mime)
 	if err != nil {
@@ -221,7 +221,7 @@ func (v *pipeline) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
 func (v *pipeline) send(ctx context.Context, buf []byte) {
 	v.inFlight++
 	if v.runLeft <= 0 {
-		v.at.stripe, v.runLeft = v.owner.nextStripe(), runBytes
+		v.at.stripe, v.runLeft = v.owner.claims.nextStripe(v.at), runBytes
 	}
 	v.runLeft -= len(buf)
 	at := v.at
