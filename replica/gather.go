@@ -75,7 +75,8 @@ func (v *Volume) landed(f *flight) {
 func (g *gather) within() time.Duration {
 	if g.took >= spinningCommit && !g.bulky {
 		// The clients need a commit of their metadata before they come again, which takes a spinning disk half as long as this one.
-		return min(g.took*3/4, g.limit*spinningFactor)
+		// Those that just miss that commit need a second.
+		return min(g.took*3/2, g.limit*spinningFactor)
 	}
 	return min(4*g.took, max(g.took/2, longGather), g.limit)
 }

@@ -299,7 +299,7 @@ func TestSlowCommitsAreNotWaitedOut(t *testing.T) {
 func TestSmallSlowCommitsWaitLonger(t *testing.T) {
 	for took, want := range map[time.Duration]time.Duration{
 		spinningCommit - 1:    maxGather,
-		40 * time.Millisecond: 30 * time.Millisecond,
+		20 * time.Millisecond: 30 * time.Millisecond,
 		time.Hour:             50 * time.Millisecond,
 	} {
 		g := gather{limit: maxGather, took: took}
