@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -37,18 +38,19 @@ const (
 // A survivor is a store that survives the loss of two of its eight disks.
 type survivor struct {
 	*spinner
-	machine *machineOfDisks // nil for MinIO, which writes its shards at once
+	machine     *machineOfDisks // nil for MinIO, which writes its shards at once
+	memoryGroup string          // keeps the page cache smaller than the volumes, as it is in a real store
 }
 
-// surviveFlags let no vacuum begin by itself.
-var surviveFlags = []string{"-survive=2", "-master.garbageThreshold=1"}
+// surviveFlags let no encoding and no vacuum begin by itself.
+var surviveFlags = []string{"-survive=2", "-erasure=off", "-erasure.after=1s", "-master.garbageThreshold=1"}
 
 func (b isolatedBench) eachSurvivor(measure func(survivor) error) error {
 	m, err := b.machineOfDisks(surviveFlags...)
 	if err = errors.Join(err, os.Setenv("MINIO_STORAGE_CLASS_STANDARD", "EC:2")); err != nil {
 		return err
 	}
-	stores := []survivor{{&spinner{isolatedBench: b, name: "weed", start: m.startOn}, m}}
+	stores := []survivor{{spinner: &spinner{isolatedBench: b, name: "weed", start: m.startOn}, machine: m}}
 	if _, err := exec.LookPath(b.minio); err == nil {
 		stores = append(stores, survivor{spinner: &spinner{isolatedBench: b, name: "MinIO", start: b.minioOnSlowDisks}})
 	}
@@ -63,7 +65,13 @@ func (b isolatedBench) eachSurvivor(measure func(survivor) error) error {
 // spinningSurvive compares -survive=2 and MinIO with two parity shards. weed pays for its encodings and vacuums later. They are measured
 // apart, with empty caches, and their time is added for the sustained rates.
 func (b isolatedBench) spinningSurvive() error {
+	group, err := newMemoryGroup(1 << 30)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = b.retry(func() error { return os.Remove(group) }) }() // an empty group does no harm
 	return b.eachSurvivor(func(s survivor) error {
+		s.memoryGroup = group
 		if err := s.run(surviveDisks, s.largeWrites, s.shardReads, s.overwrites); err != nil {
 			return err
 		}
@@ -82,10 +90,7 @@ func (s survivor) requests(method string, clients, size int, objects []int) (pha
 	c, body := newS3Client(s.g, clients), newS3Body(nil)
 	defer c.http.CloseIdleConnections()
 	if method == http.MethodPut {
-		body = randomBodies(1, size)[0]
-	}
-	if err := recycleMemory(6 * size * len(objects)); err != nil {
-		return phase{}, err
+		body = s3Body{randomBodies(1, size)[0].bytes, "UNSIGNED-PAYLOAD"} // the models need the processors, too
 	}
 	return s.disks.timed(func() error {
 		return c.each(len(objects), func(i int) error {
@@ -100,9 +105,16 @@ func (s survivor) requests(method string, clients, size int, objects []int) (pha
 // shuffled returns the numbers below n, in the same order in each run.
 func shuffled(n int) []int { return rand.New(rand.NewPCG(1, 2)).Perm(n) } //nolint:gosec // no secret
 
-// fill writes the objects, after a few that create the volumes and connections.
+// fill writes the objects, after a few that create the volumes and connections. The first object alone creates all volumes.
 func (s survivor) fill(count, size int) (phase, error) {
-	if err := s.disks.undelayed(func() error { _, err := s.put(surviveClients, 0, surviveClients, 512<<10); return err }); err != nil {
+	if err := s.disks.undelayed(func() error {
+		_, err1 := s.put(1, 0, 1, 64<<10)
+		_, err2 := s.put(surviveClients, 0, surviveClients, 512<<10)
+		return errors.Join(err1, err2)
+	}); err != nil {
+		return phase{}, err
+	}
+	if err := recycleMemory(6 * size * count); err != nil { // three copies, in the caches of the disks and of their images
 		return phase{}, err
 	}
 	return s.requests(http.MethodPut, surviveClients, size, shuffled(count))
@@ -163,7 +175,7 @@ func (s survivor) overwrites() error {
 	if err != nil {
 		return err
 	}
-	vacuums, err := s.settle(replaced*16<<20, 0, "-master.garbageThreshold=0.001")
+	vacuums, err := s.settle(replaced*16<<20, 0, "/vol/vacuum?garbageThreshold=0.001")
 	if err == nil {
 		s.rates(rewrites, writes.then(vacuums), replaced*16<<20, 0, 0)
 	}
@@ -171,7 +183,7 @@ func (s survivor) overwrites() error {
 }
 
 func (s survivor) encode(bytes int, garbage uint64) (phase, error) {
-	p, err := s.settle(garbage, 2*garbage+uint64(bytes)/50)
+	p, err := s.settle(garbage, uint64(bytes), "/vol/erasure/set?collection=&policy=auto")
 	if s.machine != nil && err == nil {
 		s.rates(encodingRate, p, bytes, 140, 170)
 		s.report(encodingBytes, goal{value: float64(p.ReadBytes+p.WrittenBytes) / float64(bytes), most: 4.8})
@@ -179,15 +191,15 @@ func (s survivor) encode(bytes int, garbage uint64) (phase, error) {
 	return p, err
 }
 
-// settle waits for some garbage to show. Then it starts weed with empty caches, and measures until all volumes are in shards, and have
-// no more garbage than may be left.
-func (s survivor) settle(garbage, left uint64, flags ...string) (phase, error) {
+// settle waits for some garbage to show, and starts weed with empty caches and little memory. Then it posts an order, and measures until all volumes
+// are in shards, and have no more garbage than may be left.
+func (s survivor) settle(garbage, left uint64, order string) (phase, error) {
 	m := s.machine
 	if m == nil {
 		return phase{}, nil
 	}
-	m.flags = slices.Concat(surviveFlags, flags, []string{"-erasure.after=1s"})
-	defer func() { m.flags = surviveFlags }()
+	m.launcher = inGroup(s.memoryGroup)
+	defer func() { m.launcher = nil }()
 	if err := s.disks.undelayed(func() error {
 		if err := m.await(func(now upkeep) bool { return now.garbage >= garbage }); err != nil {
 			return err
@@ -196,12 +208,29 @@ func (s survivor) settle(garbage, left uint64, flags ...string) (phase, error) {
 	}); err != nil {
 		return phase{}, err
 	}
-	if err := m.await(func(now upkeep) bool { return now.working }); err != nil {
+	const warmUp = 12 * time.Second // a new leader first waits for all disks to report
+	time.Sleep(warmUp)
+	if err := recycleMemory(3 << 30); err != nil {
 		return phase{}, err
 	}
 	return s.disks.timed(func() error {
+		if err := m.post(order); err != nil {
+			return err
+		}
 		return m.await(func(now upkeep) bool { return !now.working && !now.plain && now.garbage <= left })
 	})
+}
+
+func (m *machineOfDisks) post(path string) error {
+	resp, err := http.Post(m.url(path), "", nil) //nolint:noctx // loopback
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if text, _ := io.ReadAll(resp.Body); resp.StatusCode != http.StatusOK {
+		return fmt.Errorf("%s: %s: %s", path, resp.Status, text)
+	}
+	return nil
 }
 
 // upkeep is how far a store is with its encodings and vacuums.
@@ -256,6 +285,9 @@ func (s survivor) onFlash() (err error) {
 	const large, small = 32, 2000
 	var costs, rates []float64
 	for round := range 1 + s.rounds { // the first round creates volumes and connections
+		if err := recycleMemory(3 * large * 16 << 20); err != nil {
+			return err
+		}
 		before, err1 := s.g.familyCPU()
 		_, err2 := s.requests(http.MethodPut, surviveClients, 16<<20, shuffled((1 + s.rounds) * large)[round*large:][:large])
 		after, err3 := s.g.familyCPU()

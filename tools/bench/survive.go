@@ -83,6 +83,11 @@ func newMemoryGroup(limit int) (dir string, err error) {
 	return dir, os.WriteFile(filepath.Join(dir, file), fmt.Append(nil, limit), 0)
 }
 
+// inGroup returns the words that start a command in a control group.
+func inGroup(group string) []string {
+	return []string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group}
+}
+
 // moveMetadata waits until each fast directory has a copy, and then starts the store in the control group, with empty caches.
 func (m *machineOfDisks) moveMetadata(s *spinner, fast []string, group string) error {
 	const handoverTime = 10 * time.Second // for the copy on an SSD to become the leader
@@ -108,7 +113,7 @@ func (m *machineOfDisks) moveMetadata(s *spinner, fast []string, group string) e
 			return err
 		}
 	}
-	m.launcher = []string{"sh", "-c", `echo $$ >"$0/cgroup.procs" && exec "$@"`, group}
+	m.launcher = inGroup(group)
 	err := s.restart()
 	time.Sleep(handoverTime)
 	return err
