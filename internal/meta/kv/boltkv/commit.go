@@ -18,6 +18,8 @@ const (
 	enough                  = 16 // changes in one transaction; a larger batch saves little more
 	// quickCommit is roughly the processor time that the requests for such a batch take.
 	quickCommit = time.Millisecond
+	// slowCommit has waited for a seek.
+	slowCommit = 2 * maxGather
 )
 
 // change is a call of Update.
@@ -35,6 +37,7 @@ func (e *Engine) commit() {
 	batch := make([]*change, 0, maxBatch)
 	var expected int // callers that are expected to send a change soon
 	var took time.Duration
+	var before int // the length of the batch before
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {
@@ -68,7 +71,11 @@ func (e *Engine) commit() {
 		if took < quickCommit {
 			// Here the processor is the limit. With two groups, it works for one group while the disk writes for the other.
 			expected = min(expected, enough/2)
+		} else if took >= slowCommit && max(expected, before) > 1 {
+			// One caller more than expected would need a commit of its own, which costs more than the whole wait.
+			expected = enough
 		}
+		before = len(batch)
 		clear(batch)
 		batch = batch[:0]
 	}
