@@ -292,6 +292,9 @@ func (g *Group) nudgeOne(s Server, now Instant) {
 		g.send(s, p.align)
 	case p.received < p.next:
 		p.resent, p.next = p.next, p.received
+		if p.knowsMore { // it may have restarted with an older release, which drops the connection at the first append with More
+			g.sendAppend(s, p, 0)
+		}
 		g.ship(s, p, now)
 	case p.acked < p.next, p.known < g.committed:
 		g.sendAppend(s, p, 0)

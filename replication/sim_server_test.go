@@ -341,6 +341,8 @@ func (c *simCopy) send(to Server, m Message) {
 			}
 			if m.More && y.old && m.Life == y.life {
 				s.fail("%s v%d: gets a message that it does not know", y.id, v.id)
+			} else if m.More && y.old {
+				return
 			}
 			c.do(c.group.Receive(x.id, m, y.clock()))
 		}})
