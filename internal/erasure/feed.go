@@ -12,8 +12,10 @@ import (
 const (
 	// maxLeadBytes is how far a builder may be ahead of the slowest builder. The page cache has to keep that and one run of each piece.
 	maxLeadBytes = vfs.RunBytes / 2
-	// feedPatience bounds the wait for a slower builder. A builder that has not asked for so long holds up nobody.
+	// feedPatience bounds the wait for a slower builder.
 	feedPatience = 5 * time.Second
+	// A builder that has not asked for builderGone holds up nobody. On a disk that is busy with clients, one run takes many seconds.
+	builderGone = 30 * time.Second
 )
 
 // A Plain is a copy that still has the log of a code. Offsets are those of its file.
@@ -108,7 +110,7 @@ func (f *Feed) advance(number int, offset, length int64) (slowest int64, moved <
 	f.builders[number] = next
 	slowest = offset
 	for _, other := range f.builders {
-		if time.Since(other.at) < feedPatience {
+		if time.Since(other.at) < builderGone {
 			slowest = min(slowest, other.offset)
 		}
 	}

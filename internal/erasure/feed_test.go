@@ -80,7 +80,7 @@ func TestOneReadFeedsAllShards(t *testing.T) {
 				}
 			})
 		}
-		if builders.Wait(); from.loaded != 2*pieceBytes || time.Since(began) > 3*feedPatience {
+		if builders.Wait(); from.loaded != 2*pieceBytes || time.Since(began) > 2*builderGone {
 			t.Errorf("the disk has read %d of %d bytes, in %v", from.loaded, 2*pieceBytes, time.Since(began))
 		}
 	})
