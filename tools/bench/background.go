@@ -26,7 +26,7 @@ const (
 	scrubShare    = "scrub, in % of the transfer rate: idle disk / saturated disk"
 	vacuumShare   = "vacuum, the same"
 	healRate      = "one of eight disks is replaced, in % of one disk's rate: three copies / 6+2"
-	encodeLatency = "the same on a disk that feeds an encoding: alone / beside it"
+	encodeLatency = "that percentile on one of three disks, in ms: alone / beside encodings"
 )
 
 const (

@@ -141,7 +141,8 @@ func (s survivor) mediumWrites() error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.requests(http.MethodDelete, surviveClients, 1<<20, slices.Sorted(slices.Values(shuffled(surviveMedium)))[:deleted]); err != nil {
+	some := shuffled(deleted) // the lowest numbers, which were written at random times
+	if _, err := s.requests(http.MethodDelete, surviveClients, 1<<20, some); err != nil {
 		return err
 	}
 	encoding, err := s.encode(bytes, deleted<<20)

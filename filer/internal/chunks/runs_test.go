@@ -3,6 +3,8 @@ package chunks
 import (
 	"bytes"
 	"testing"
+
+	"weed/internal/blob"
 )
 
 func TestChunksOfARunShareAVolume(t *testing.T) {
@@ -25,5 +27,21 @@ func TestChunksOfARunShareAVolume(t *testing.T) {
 	}
 	if len(in.Chunks) <= perRun {
 		t.Errorf("only %d chunks", len(in.Chunks))
+	}
+}
+
+func TestVolumesTakeTurnsHoweverManyStripesTheyHave(t *testing.T) {
+	c := &claims{stripes: 4, open: map[Placement]*claim{}}
+	volumes := []blob.VolumeID{0, 0, 0, 1}
+	for stripe, volume := range volumes {
+		at := Placement{large: true, stripe: uint32(stripe)}
+		c.open[at] = &claim{key: at, first: blob.FileID{Volume: volume}}
+	}
+	var runs [2]int
+	for range 20 {
+		runs[volumes[c.nextStripe(Placement{large: true, Inline: true})]]++
+	}
+	if runs != [2]int{10, 10} {
+		t.Errorf("the volumes get %v runs", runs)
 	}
 }
