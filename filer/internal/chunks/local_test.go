@@ -13,6 +13,7 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
+	"weed/filer/internal/buffers"
 	"weed/filer/internal/fakecluster"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
@@ -80,7 +81,7 @@ func TestReadAhead(t *testing.T) {
 					t.Fatal(err)
 				}
 				defer c.Close()
-				s := New(Config{Store: memory.New(store.Options{}), Client: c})
+				s := New(Config{Buffers: buffers.New(1 << 20), Store: memory.New(store.Options{}), Client: c})
 				test(t, server, func(n int, pause time.Duration) *Reader {
 					r, err := s.OpenReader(t.Context(), chunks, 0, count*slowChunkBytes)
 					for i := 0; err == nil && i < 4*n; i++ {
