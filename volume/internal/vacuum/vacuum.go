@@ -240,7 +240,7 @@ const maxRepairs = 8
 
 // compact runs a compaction. Damage that it meets is repaired from another copy.
 func (c *Compactor) compact(ctx context.Context, job *compaction, dir string) (err error) {
-	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, InPlace: job.order.InPlace, KeepBytes: job.order.KeepBytes,
+	options := upkeep.CompactOptions{AsOf: c.cfg.Now(), Follow: job.follow, InPlace: job.order.InPlace, KeepBytes: max(job.order.KeepBytes, 0),
 		Records: job.order.Records, Turn: c.node.TurnsOf(ctx, dir, job.class), Runs: c.node.Runs(ctx, dir, job.class),
 		Pace: func(n int) error { return c.cfg.Limit.Wait(ctx, n) }}
 	for range maxRepairs {
