@@ -202,7 +202,7 @@ func TestErasureOnThreeMachines(t *testing.T) {
 	at = waitCoded(t, c.Volumes, f.volume, 2, 1)
 	dropped := 0
 	for _, v := range c.Volumes { // the new copy may be on any server
-		dropped += strings.Count(v.Log(), "a copy reads from shards")
+		dropped += strings.Count(v.Log(), "a copy reads from shards volume="+f.volume+" ") // a slow put may have gone to another volume
 	}
 	if dropped != 2 {
 		t.Errorf("%d plain copies were replaced by shards, want the first 2: a new copy must not fetch the whole log", dropped)
