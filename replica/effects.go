@@ -67,6 +67,8 @@ func (v *Volume) Do(e *replication.Effect) (err error) {
 		}
 	case replication.EffectCut:
 		err = v.truncate(e.Offset)
+	case replication.EffectDoubt:
+		v.doubtTruncated()
 	case replication.EffectReset:
 		err = v.reset(storage.Origin(e.Origin))
 	case replication.EffectCommit:

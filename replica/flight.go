@@ -69,6 +69,17 @@ func (v *Volume) settleTruncated() {
 	})
 }
 
+// doubtTruncated answers the truncated operations with an unknown outcome, so that they are neither refused nor appended again.
+func (v *Volume) doubtTruncated() {
+	v.queue = slices.DeleteFunc(v.queue, func(op *operation) bool {
+		if !op.Appended() {
+			return false
+		}
+		op.answer(storage.ErrOutcomeUnknown)
+		return true
+	})
+}
+
 // askAgain has the operations decided anew that could not be refused for good.
 func (v *Volume) askAgain() {
 	if len(v.doubted) > 0 {

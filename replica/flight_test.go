@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/replication"
 	"weed/storage"
 )
 
@@ -418,5 +419,25 @@ func TestPrimaryFailsOnce(t *testing.T) {
 		if full := fault == syscall.ENOSPC; errors.Is(err, storage.ErrNoSpace) != full || (p.failed == nil) != full {
 			t.Errorf("%v: answer %v, told %v", fault, err, p.failed)
 		}
+	}
+}
+
+// A primary that has missed whole epochs can't know whether a lost server has committed what it truncates.
+func TestTruncatedPutIsUnknownAfterMissedEpochs(t *testing.T) {
+	_, _, p := newFollower(t, storage.Config{})
+	var v *Volume
+	p.do(func(l *puppetLog) { v = l.v })
+	result := make(chan error, 1)
+	go func() { result <- v.Put(&storage.Needle{Key: 1, Cookie: 1, Data: []byte("one")}) }()
+	p.awaitAppend(t, storage.SuperblockSize)
+	p.do(func(l *puppetLog) {
+		v.carryOut([]replication.Effect{{Kind: replication.EffectCut, Offset: storage.SuperblockSize}, {Kind: replication.EffectDoubt}})
+		if l.Waiting() {
+			t.Error("the put waits to be decided again")
+			l.Expire(0)
+		}
+	})
+	if err := <-result; !errors.Is(err, storage.ErrOutcomeUnknown) {
+		t.Errorf("%v, want an unknown outcome", err)
 	}
 }

@@ -28,6 +28,9 @@ const (
 	EffectConfigure
 	// EffectReady says that the group may take proposals, as far as Writable says.
 	EffectReady
+	// EffectDoubt says that the operations that were truncated here have an unknown outcome. This primary has missed whole epochs, and
+	// a server that is lost now may have committed and served them.
+	EffectDoubt
 )
 
 // Effect is one thing to do.

@@ -172,7 +172,7 @@ func (g *Group) adopt(c Config, now Instant) {
 	}
 	next.Config, next.Asked = c, nil
 	wasPrimary := g.role == Primary && g.stage != returning
-	renamed := renames(old, &c)
+	renamed, missed := renames(old, &c), c.Epoch > old.Epoch+1
 	for i := range g.members {
 		g.leases.claim(g.volume, 0, g.members[i].server)
 	}
@@ -200,6 +200,9 @@ func (g *Group) adopt(c Config, now Instant) {
 		// Nobody was told that this succeeded. What lies before the era may be acknowledged, by the primary
 		// that wrote it.
 		g.cut(max(g.committed, g.durable.History.Last().Start))
+		if missed {
+			g.emit(Effect{Kind: EffectDoubt})
+		}
 	}
 	g.lead(now)
 }

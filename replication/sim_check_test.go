@@ -48,11 +48,10 @@ const (
 
 // simOp is a put, or a delete.
 type simOp struct {
-	volume *simVolume
-	id     uint32
-	put    bool
-	state  opState
-	at     int // its record's offset once it is committed, before 0
+	id    uint32
+	put   bool
+	state opState
+	at    int // its record's offset once it is committed, before 0
 
 	// Of the latest proposal.
 	epoch uint64
@@ -74,7 +73,7 @@ func (o *simOp) settle(s *sim, state opState) {
 	switch state {
 	case opRefused:
 		s.stats.refused++
-		if o.at > 0 && !o.volume.excused { // a server that was given up may be the only one that has committed it
+		if o.at > 0 {
 			s.fail("I4: %v is refused, and committed", o)
 		}
 	case opUnknown:
@@ -237,7 +236,7 @@ func (s *sim) write(x *simServer, v *simVolume, put bool) *simOp {
 	if !x.up || c == nil || x.paused > s.now {
 		return nil
 	}
-	o := &simOp{volume: v, id: uint32(len(v.ops)) + 1, put: put}
+	o := &simOp{id: uint32(len(v.ops)) + 1, put: put}
 	v.ops = append(v.ops, o)
 	s.open++
 	c.queue = append(c.queue, o)

@@ -245,6 +245,12 @@ func (c *simCopy) carryOut(e *Effect) bool {
 		c.commit(int(e.Offset))
 	case EffectConfigure:
 		s.configure(c, e.Config)
+	case EffectDoubt:
+		for _, o := range c.tail {
+			if !c.holds(o) {
+				o.settle(s, opUnknown)
+			}
+		}
 	case EffectReady:
 		c.ready()
 	}
