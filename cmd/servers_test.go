@@ -133,6 +133,7 @@ func TestBadValues(t *testing.T) {
 		{"filer -cassandra.server=a:1 -cassandra.keyspace=Weed", "weed filer: -cassandra.keyspace: \"Weed\" is not a valid name"},
 		{"filer -cassandra.server=a:1 -cassandra.password=x", "weed filer: -cassandra.password needs -cassandra.username"},
 		{"filer -cassandra.server=a:1 -cassandra.replication=3", "weed filer: -cassandra.replication is for -cassandra.createSchema"},
+		{"filer -inlineMB=-1", "weed filer: -inlineMB: -1 is not a size in MB from 0 to 1048576"},
 		{"filer -claimTime=0s", "weed filer: -claimTime: 0s is too short: give 1s or more"},
 		{"server -filer -filer.redis.server=a:1 -filer.cassandra.server=b:2",
 			"weed server: a filer has one store: give one of -filer.redis.server and -filer.cassandra.server"},

@@ -102,7 +102,11 @@ func TestSmallObjectsInVolumes(t *testing.T) {
 		x.settled(blobs)
 	}
 	x.store.roomy = false
-	inVolume("no room")
+	putObject(t, b, "b", "no longer than a reference", random(32))
+	x.settled(blobs)
+	putObject(t, b, "b", "no room", random(33))
+	blobs++
+	x.settled(blobs)
 	x.store.roomy = true
 	x.parts.Rules.Defaults.MastersReplication = ""
 	inVolume("unknown copies")

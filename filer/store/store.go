@@ -146,6 +146,9 @@ type Options struct {
 	IsMarker func(head []byte) bool
 	// IsExtended reports whether the value of a bucket has settings that older releases would ignore: see Extended. It may be nil.
 	IsExtended func(value []byte) bool
+	// InlineBytes is the size of the metadata from which a ContentStore takes no more contents. 0 means 256 MiB. With a negative
+	// size, the store never takes contents.
+	InlineBytes int64
 	// Log is told about migrations. It may be nil.
 	Log *slog.Logger
 }
@@ -153,7 +156,7 @@ type Options struct {
 // ContentStore is a store that may keep small contents in its records: they lie on a disk, once, as blobs of one copy do.
 type ContentStore interface {
 	Store
-	// TakesContents reports whether there is room for contents. Records need the last of it.
+	// TakesContents reports whether the metadata is smaller than Options.InlineBytes, and its disk has space for contents.
 	TakesContents() bool
 }
 

@@ -93,7 +93,7 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 	if !p.flags.stores.isExternal() && !m.NeverVotes {
 		s.metadata = &metadataGroup{trust: p.guard.Trust, idle: p.idle, bind: m.Bind, listener: ln, cfg: group.Config{Dir: filepath.Join(dir, "filer"),
 			Address: m.Address, Peers: m.Peers, DataCenter: p.volume.DataCenter, Rack: p.volume.Rack, Seat: seat,
-			Seed: p.isLone() && me.Seat.Dir == diskset.ConvertedDir}}
+			Options: p.flags.stores.options(), Seed: p.isLone() && me.Seat.Dir == diskset.ConvertedDir}}
 		if len(p.fast) == 0 {
 			s.ownMetadata = &ownMetadata{dir: s.metadata.cfg.Dir, server: m.Address, copies: me.Seats, flag: "-" + fastFlag}
 		}

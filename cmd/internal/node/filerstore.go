@@ -21,10 +21,14 @@ import (
 	"weed/filer/store/redis"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/format"
+	"weed/internal/meta/kv/boltkv"
 	"weed/internal/meta/kv/pgkv"
 	"weed/internal/meta/pgstore"
 	"weed/internal/ops/seaweed"
 )
+
+// maxInlineMB is 1 TiB, which is more than one file should hold.
+const maxInlineMB = 1 << 20
 
 // storeFlags choose the store of a filer: the embedded one, or one server or cluster.
 type storeFlags struct {
@@ -34,6 +38,7 @@ type storeFlags struct {
 	group  *metadataGroup // nil unless -peers keeps the metadata
 
 	acceptEmpty bool
+	inlineMB    int
 
 	redis         redis.Config
 	redisPassword cli.Password
@@ -55,6 +60,8 @@ func (f *storeFlags) register(flags *pflag.FlagSet, prefix, dir, dirUsage string
 	flags.BoolVar(&f.acceptEmpty, prefix+acceptEmptyFlag, false, "Start even if the metadata store is empty and replaces a store that had files or objects of "+
 		"this cluster. Give it for one start only, on the command line.")
 	cli.Confirms.Set(flags, prefix+acceptEmptyFlag, "")
+	flags.IntVar(&f.inlineMB, prefix+"inlineMB", boltkv.DefaultInlineBytes>>20, "Store S3 objects of up to 4 KiB in the embedded metadata store "+
+		"until the metadata has this size in `MB`, and then in volumes. With 0 they go to volumes from the start.")
 	flags.StringVar(&f.redis.Addr, prefix+"redis.server", "", "Store the metadata in the Redis server at this `host:port`, which filers can share. The "+
 		"default port is 6379.")
 	flags.IntVar(&f.redis.Database, prefix+"redis.database", 0, "The `number` of the database of the Redis server.")
@@ -99,6 +106,9 @@ func (f *storeFlags) check() error {
 		return fmt.Errorf("a filer has one store: give -%[1]spostgres without -%[1]sredis.server and -%[1]scassandra.server", f.prefix)
 	}
 	errs := []error{f.orphan("redis.", "redis.server"), f.orphan("cassandra.", "cassandra.server"), f.orphan("postgres.", "postgres")}
+	if f.inlineMB < 0 || f.inlineMB > maxInlineMB {
+		errs = append(errs, fmt.Errorf("-%sinlineMB: %d is not a size in MB from 0 to %d", f.prefix, f.inlineMB, maxInlineMB))
+	}
 	switch {
 	case f.postgresURL != "":
 		errs = append(errs, f.checkPostgres())
@@ -192,9 +202,18 @@ func (f *storeFlags) orphan(group, chooser string) (err error) {
 	return err
 }
 
+// options returns what the store is opened with, alone or as a member of a group.
+func (f *storeFlags) options() filerstore.Options {
+	opts := filer.StoreOptions()
+	if opts.InlineBytes = int64(f.inlineMB) << 20; f.inlineMB == 0 {
+		opts.InlineBytes = -1 // in the options, 0 means the default
+	}
+	return opts
+}
+
 // open opens the store. alone says that no other filer can use it meanwhile.
 func (f *storeFlags) open(ctx context.Context, log *slog.Logger) (s filerstore.Store, alone bool, err error) {
-	opts := filer.StoreOptions()
+	opts := f.options()
 	opts.Log = log
 	switch {
 	case f.group != nil:

@@ -12,7 +12,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"weed/filer"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/forward"
 	"weed/internal/meta/group"
@@ -53,7 +52,7 @@ func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run fun
 			return err
 		}
 	}
-	g.cfg.Log, g.cfg.Options, g.cfg.Dial = logger.With("group", "metadata"), filer.StoreOptions(), g.dial
+	g.cfg.Log, g.cfg.Dial = logger.With("group", "metadata"), g.dial
 	if g.member, err = group.Open(ctx, g.cfg); err != nil {
 		return errors.Join(err, ln.Close())
 	}

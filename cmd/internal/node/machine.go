@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"weed/filer/store"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/group"
 	"weed/internal/security/secret"
@@ -20,6 +21,7 @@ import (
 type machine struct {
 	dirs                []string // of volumes
 	masterDir, storeDir string
+	storeOptions        store.Options
 	secret              *secret.Secret
 	log                 *slog.Logger
 }
@@ -31,7 +33,7 @@ func (h machine) join(n node, m *master.Config, v *volume.Config, externalStore 
 		return nil, err
 	}
 	g := &metadataGroup{trust: n.guard.Peers(), idle: n.idle,
-		cfg: group.Config{Dir: h.storeDir, Address: m.Address, Peers: m.Peers, DataCenter: v.DataCenter, Rack: v.Rack, Seed: seed}}
+		cfg: group.Config{Dir: h.storeDir, Address: m.Address, Peers: m.Peers, DataCenter: v.DataCenter, Rack: v.Rack, Seed: seed, Options: h.storeOptions}}
 	if m.NeverVotes {
 		h.log.Info("this machine is not named in -peers: it adds disks and gateways, and never votes", "address", m.Address)
 	} else {

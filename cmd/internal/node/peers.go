@@ -90,7 +90,8 @@ func (f *peersFlag) forGateway(ctx context.Context, n node, port int, bind strin
 	if err != nil {
 		return err
 	}
-	stores.group = &metadataGroup{trust: n.guard.Peers(), idle: n.idle, cfg: group.Config{Dir: stores.dir, Address: n.advertise(port), Peers: peers}}
+	stores.group = &metadataGroup{trust: n.guard.Peers(), idle: n.idle,
+		cfg: group.Config{Dir: stores.dir, Address: n.advertise(port), Peers: peers, Options: stores.options()}}
 	if raftstore.IsListed(ctx, n.advertise(port), peers) {
 		stores.group.bind = bind
 		return nil

@@ -142,7 +142,7 @@ func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
 			err = p.protect(own, p.peers, logger)
 		}
 		if err == nil && len(m.Peers) > 0 {
-			here := machine{dirs: state.usable, masterDir: m.MetaDir, storeDir: stores.dir, secret: own, log: logger}
+			here := machine{dirs: state.usable, masterDir: m.MetaDir, storeDir: stores.dir, storeOptions: stores.options(), secret: own, log: logger}
 			stores.group, err = here.join(p.node, m, v, stores.isExternal())
 		}
 		if err != nil {

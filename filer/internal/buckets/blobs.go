@@ -67,6 +67,14 @@ func (b bucketBlobs) Show(ctx context.Context) error {
 	return nil
 }
 
+const (
+	// maxRecordBytes is the largest content that is stored in its record: one page of the embedded store. A longer content would be written
+	// several times in the store, but only once in a volume.
+	maxRecordBytes = 4 << 10
+	// referenceBytes is about the length of a chunk in a record. A content that is no longer would not make the metadata smaller by going to a volume.
+	referenceBytes = 32
+)
+
 // placeOf returns the placement of an object's content. A small content may be stored in its record, which takes one sync and no volume server. This
 // applies only to objects without a collection, in a store that has as many copies as they need, as far apart.
 func (b bucketBlobs) placeOf(bucket, key string) chunks.Placement {
@@ -74,8 +82,12 @@ func (b bucketBlobs) placeOf(bucket, key string) chunks.Placement {
 	at := chunks.Placement{Collection: cmp.Or(rule.Collection, defaults.Collection), Replication: cmp.Or(rule.Replication, defaults.Replication), Bucket: true}
 	if replication := cmp.Or(at.Replication, defaults.MastersReplication); replication != "" && at.Collection == "" {
 		p, err := blob.ParsePlacement(replication)
-		can := b.service.Chunks.Capabilities()
-		at.Inline = err == nil && can.Contents != nil && can.Contents.TakesContents() && hasCopiesFor(can, p)
+		if can := b.service.Chunks.Capabilities(); err == nil && can.Contents != nil && hasCopiesFor(can, p) {
+			at.InlineBytes = referenceBytes
+			if can.Contents.TakesContents() {
+				at.InlineBytes = maxRecordBytes
+			}
+		}
 	}
 	return at
 }

@@ -34,7 +34,8 @@ type Placement struct {
 	large  bool
 	stripe uint32 // for large chunks
 	Bucket bool   // the chunk belongs to an S3 object
-	Inline bool   // a small content may be stored in its record
+	// InlineBytes is the largest content that is stored in its record.
+	InlineBytes int
 }
 
 func (at *Placement) options(near string) client.AssignOptions {
@@ -48,7 +49,7 @@ func (c *claims) nextStripe(at Placement) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.runs++
-	at.Inline, at.stripe = false, uint32(c.runs%uint64(c.stripes))
+	at.InlineBytes, at.stripe = 0, uint32(c.runs%uint64(c.stripes))
 	best := c.open[at]
 	if best == nil {
 		return at.stripe

@@ -39,7 +39,7 @@ func TestVolumesTakeTurnsHoweverManyStripesTheyHave(t *testing.T) {
 	}
 	var runs [2]int
 	for range 20 {
-		runs[volumes[c.nextStripe(Placement{large: true, Inline: true})]]++
+		runs[volumes[c.nextStripe(Placement{large: true, InlineBytes: 1})]]++
 	}
 	if runs != [2]int{10, 10} {
 		t.Errorf("the volumes get %v runs", runs)

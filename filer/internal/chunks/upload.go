@@ -45,7 +45,7 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 	if content.pool != nil {
 		b.Forfeit = func() { content.forfeited = true }
 	}
-	at.Inline = false // it must not be part of the claim's key
+	at.InlineBytes = 0 // it must not be part of the claim's key
 	var avoid blob.VolumeID
 	var last error
 	for attempt := range uploadAttempts {

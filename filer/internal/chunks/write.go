@@ -125,7 +125,7 @@ func (s *Store) storeOne(ctx context.Context, content *payload, at Placement, mi
 	if len(data) == 0 {
 		return nil, nil, nil
 	}
-	if at.Inline && len(data) <= maxRecordBytes {
+	if len(data) <= at.InlineBytes {
 		s.putBytes.Add(uint64(len(data)))
 		return []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
 	}
@@ -264,10 +264,6 @@ type heldBody struct {
 	io.Reader
 	data []byte
 }
-
-// maxRecordBytes is the largest content that is stored in its record: one page of the embedded store. A longer content would be written several times
-// in the store, but only once in a volume.
-const maxRecordBytes = 4 << 10
 
 // Held returns a reader of a content that is in memory and no larger than a chunk. Write needs no buffer for it.
 func Held(data []byte) io.Reader { return &heldBody{bytes.NewReader(data), data} }

@@ -28,7 +28,8 @@ type Store struct {
 	rules
 	rawRows
 	movable
-	engine *boltkv.Engine
+	engine      *boltkv.Engine
+	inlineBytes int64
 }
 
 // rules keeps the other methods of kvstore.Store out of this package's API.
@@ -79,7 +80,7 @@ func newStore(engine *boltkv.Engine, opts store.Options) (*Store, error) {
 			return nil, errors.Join(fmt.Errorf("count the objects of buckets: %w", err), s.Close())
 		}
 	}
-	return &Store{s, s, s, engine}, nil
+	return &Store{s, s, s, engine, opts.InlineBytes}, nil
 }
 
 // SetFence implements fence.Store.
@@ -99,7 +100,7 @@ func (s *Store) Outdated(context.Context, format.Number) ([]string, error) {
 }
 
 // TakesContents implements store.ContentStore.
-func (s *Store) TakesContents() bool { return s.engine.TakesContents() }
+func (s *Store) TakesContents() bool { return s.engine.TakesContents(s.inlineBytes) }
 
 // Check implements store.Checker.
 func (s *Store) Check(ctx context.Context) error { return s.engine.Check(ctx) }

@@ -183,7 +183,8 @@ func (r *replica) status(peers int) forward.Status {
 			s.Spread.Servers++
 		}
 	}
-	s.Spread.DataCenters, s.Spread.Racks, s.TakesContents = len(centers), len(racks), r.machine.files.Load().TakesContents()
+	s.Spread.DataCenters, s.Spread.Racks = len(centers), len(racks)
+	s.TakesContents = r.machine.files.Load().TakesContents(r.cfg.Options.InlineBytes)
 	if err := r.damage(); err != nil {
 		s.Damage = fmt.Sprint(err)
 	}

@@ -1,6 +1,8 @@
 package boltkv
 
 import (
+	"cmp"
+	"math"
 	"strconv"
 
 	"weed/internal/disk/vfs"
@@ -13,8 +15,29 @@ const (
 	leastFreeBytes = 256 << 20
 )
 
-// TakesContents reports whether the disk has space for small contents beside the metadata.
-func (e *Engine) TakesContents() bool { return e.hasContentSpace.Load() }
+// DefaultInlineBytes is the budget of a store whose options name none.
+const DefaultInlineBytes = 256 << 20
+
+// TakesContents reports whether small contents may be stored beside the metadata: the disk has space, and the metadata is smaller than a budget.
+// The budget is store.Options.InlineBytes.
+func (e *Engine) TakesContents(budget int64) bool {
+	return e.hasContentSpace.Load() && e.budgeted.Load() < cmp.Or(budget, DefaultInlineBytes)
+}
+
+// budgetedBytes returns what counts against the budget: the file's pages in use, and the changes that are only in the logs. Without the logs, a
+// budget of a few MiB would take effect only after 16 MiB. Only the committer calls it.
+func (e *Engine) budgetedBytes() int64 {
+	var pages int64
+	if err := e.db.inspect(func(s *snapshot) error { pages = int64(s.pages.count); return nil }); err != nil {
+		return math.MaxInt64 // the file is damaged, and accepts no changes
+	}
+	stats := e.db.Stats()
+	logged := e.journal.ends[e.journal.now].End() + e.journal.counted
+	if e.frozen != nil {
+		logged += e.cfg.logBytes
+	}
+	return max(pages-int64(stats.FreePageN+stats.PendingPageN), 0)*int64(e.db.pageBytes) + logged
+}
 
 // takesContents reports whether a disk has space for contents. On 32-bit systems the file is limited to 2 GiB, all of which is kept for records.
 func takesContents(u vfs.Usage) bool {

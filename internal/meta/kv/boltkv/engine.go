@@ -34,7 +34,8 @@ type Engine struct {
 	tasks           chan func() // for the committer
 	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
-	raised          atomic.Bool // see Raised
+	budgeted        atomic.Int64 // see budgetedBytes
+	raised          atomic.Bool  // see Raised
 	writes          logWrites
 
 	life    context.Context // ended by Close

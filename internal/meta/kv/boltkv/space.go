@@ -43,6 +43,7 @@ func (e *Engine) lookAtSpace() {
 	complete := e.reserve.Refill()
 	u, err := e.cfg.disk.Usage(e.dir)
 	e.hasContentSpace.Store(err == nil && takesContents(u))
+	e.budgeted.Store(e.budgetedBytes())
 	known := err == nil && u.TotalBytes > 0 && e.cfg.reserveBytes > 0
 	e.space.tight = known && u.FreeBytes < tightBytes
 	e.space.spare = !e.space.tight || complete && u.FreeBytes >= spareBytes
