@@ -13,7 +13,7 @@ import (
 // capacityFact counts the space as clients can use it.
 func capacityFact(o *wire.Overview) (fact, meter) {
 	space := problems.SpaceOf(o)
-	return fact{"Free space", size(space.UsableBytes).Text, space.String()}, meter{space.DataBytes, space.DataBytes + space.UsableBytes}
+	return fact{"Free space", size(space.UsableBytes).Text, space.String()}, meter{space.UsedBytes(), space.UsedBytes() + space.UsableBytes}
 }
 
 // A meter is a bar below the first fact of a page.

@@ -82,6 +82,8 @@ type Overview struct {
 	// Survive is what the store should survive. Weaker names some collections with data whose own replication survives less.
 	Survive Survive  `json:"survive,omitzero"`
 	Weaker  []string `json:"weaker,omitempty"`
+	// Metadata has the copies of the embedded metadata whose servers run. Masters up to 0.5.0 report none.
+	Metadata []MetadataCopy `json:"metadata,omitempty"`
 	// Outgrown is nil unless the metadata needs an SSD.
 	Outgrown *Outgrown `json:"outgrown,omitempty"`
 	// DataShards and ParityShards are the scheme that new volumes get in the end. They are 0 if these keep their copies.

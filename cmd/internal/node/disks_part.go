@@ -94,8 +94,9 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 		s.metadata = &metadataGroup{trust: p.guard.Trust, idle: p.idle, bind: m.Bind, listener: ln, cfg: group.Config{Dir: filepath.Join(dir, "filer"),
 			Address: m.Address, Peers: m.Peers, DataCenter: p.volume.DataCenter, Rack: p.volume.Rack, Seat: seat,
 			Options: p.flags.stores.options(), Seed: p.isLone() && me.Seat.Dir == diskset.ConvertedDir}}
+		s.ownMetadata = &ownMetadata{dir: s.metadata.cfg.Dir, server: m.Address}
 		if len(p.fast) == 0 {
-			s.ownMetadata = &ownMetadata{dir: s.metadata.cfg.Dir, server: m.Address, copies: me.Seats, flag: "-" + fastFlag}
+			s.ownMetadata.copies, s.ownMetadata.flag = me.Seats, "-"+fastFlag
 		}
 		leave = func(ctx context.Context) error { return s.metadata.member.Leave(ctx) }
 	}

@@ -277,7 +277,9 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 				return err
 			}
 			return n.withReports(ctx, list, stores.disks(wire.RoleGateway, n.advertise(own.port)), func() error {
-				return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
+				return n.withMetadataReports(ctx, stores.own(n.advertise(own.port), list), func() error {
+					return stores.group.during(ctx, logger, func(ctx context.Context) error { return runFiler(ctx, n, cfg, &stores, g, cmd.OutOrStdout(), logger) })
+				})
 			})
 		}, own.service(n)))
 	}

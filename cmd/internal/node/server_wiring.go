@@ -82,7 +82,7 @@ type servers struct {
 	metadata    *metadataGroup // with a member that shares the master's port
 	volume      *volume.Config
 	stateDisks  []*stateDisk
-	ownMetadata *ownMetadata // unless it is known to be on an SSD
+	ownMetadata *ownMetadata // nil if this process keeps no metadata
 	// supervise is the part of the process in the supervision of -disks. It runs until its context ends.
 	supervise func(context.Context) error
 }
@@ -117,7 +117,7 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 	return g.welcome.during(ctx, p.command.OutOrStdout(), func() error {
 		return p.besideMaster(ctx, s.master, logger, func() error {
 			return p.withReports(ctx, p.peers, s.stateDisks, func() error {
-				return p.withAdvice(ctx, s.ownMetadata, func() error {
+				return p.withMetadataReports(ctx, s.ownMetadata, func() error {
 					return s.metadata.during(ctx, logger, func(ctx context.Context) error { return p.serveAll(ctx, logger, s, volumeServer) })
 				})
 			})

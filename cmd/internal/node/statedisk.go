@@ -46,9 +46,13 @@ func masterDisk(server, dir string) *stateDisk {
 	return newStateDisk(wire.RoleMaster, server, dir, "raft")
 }
 
+func (f *storeFlags) keepsMetadata() bool {
+	return !f.isExternal() && (f.group == nil || f.group.bind != "")
+}
+
 // disks returns the directory of the store, or nothing if this process keeps no metadata.
 func (f *storeFlags) disks(role, server string) []*stateDisk {
-	if f.isExternal() || f.group != nil && f.group.bind == "" {
+	if !f.keepsMetadata() {
 		return nil
 	}
 	return []*stateDisk{newStateDisk(role, server, f.dir, boltkv.FileName)}

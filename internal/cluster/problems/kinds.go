@@ -61,6 +61,7 @@ const (
 	DiskFills           Kind = "disk_fills"
 	DiskWorn            Kind = "disk_worn"
 	ScrubLate           Kind = "scrub_late"
+	MetadataSpaceLow    Kind = "metadata_space_low"
 	MetadataOutgrown    Kind = "metadata_outgrown"
 	DiskUnused          Kind = "disk_unused"
 	SurviveFlag         Kind = "survive_flag"

@@ -127,9 +127,12 @@ var faults = map[Kind]func(*store){
 			{Role: wire.RoleGateway, Server: "a:8333", Operation: "PutObject", Cause: "the disks are full", Count: 2, Ongoing: true}}
 	},
 	NoFreeSlot: func(s *store) { s.Servers[0].FreeSlots, s.Servers[1].FreeSlots, s.Servers[2].FreeSlots = 0, 0, 0 },
-	DiskFills:  withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
-	DiskWorn:   withDisk(wire.Disk{BadSectors: wornSectors, Volumes: 1}),
-	ScrubLate:  withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
+	MetadataSpaceLow: func(s *store) {
+		s.Metadata = []wire.MetadataCopy{{Server: "a:9333", Dir: "/ssd/filer", Bytes: 60 << 30, FreeBytes: 50 << 30}}
+	},
+	DiskFills: withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
+	DiskWorn:  withDisk(wire.Disk{BadSectors: wornSectors, Volumes: 1}),
+	ScrubLate: withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
 	MetadataOutgrown: func(s *store) {
 		s.Outgrown = &wire.Outgrown{Bytes: 4 << 30, Copies: 3, MemoryBytes: 8 << 30, Flag: "-disks.metadata"}
 	},

@@ -17,6 +17,8 @@ type Space struct {
 	RawBytes     uint64 `json:"rawBytes"`
 	DataBytes    uint64 `json:"dataBytes"` // each volume once, without garbage
 	GarbageBytes uint64 `json:"garbageBytes"`
+	// MetadataBytes is one copy of the embedded metadata, with the contents of small objects. DataBytes does not include it.
+	MetadataBytes uint64 `json:"metadataBytes"`
 	// UsableBytes estimates how much more data fits: with the Scheme if there is one, and otherwise with Copies, the default number.
 	UsableBytes uint64 `json:"usableBytes"`
 	Copies      int    `json:"copies"`
@@ -28,14 +30,14 @@ func (space *Space) String() string {
 	if space.Copies == 1 {
 		copies = "1 copy"
 	}
-	return fmt.Sprintf("%s, %s raw, about %s usable with %s, %s used.", amount.Of(space.Disks, "disk"), amount.Bytes(space.RawBytes),
-		amount.Bytes(space.DataBytes+space.UsableBytes), cmp.Or(space.Scheme, copies), amount.Bytes(space.DataBytes))
+	return fmt.Sprintf("%s, %s raw, about %s usable with %s, %s.", amount.Of(space.Disks, "disk"), amount.Bytes(space.RawBytes),
+		amount.Bytes(space.UsedBytes()+space.UsableBytes), cmp.Or(space.Scheme, copies), space.usedText())
 }
 
 // SpaceOf counts only the servers that are up.
 func SpaceOf(o *wire.Overview) Space {
 	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
-	space := Space{Copies: fresh.Copies()}
+	space := Space{Copies: fresh.Copies(), MetadataBytes: metadataBytes(o)}
 	for _, u := range o.Collections {
 		space.DataBytes, space.GarbageBytes = space.DataBytes+u.Bytes-min(u.Bytes, u.GarbageBytes), space.GarbageBytes+u.GarbageBytes
 	}

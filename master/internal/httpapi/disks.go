@@ -130,6 +130,26 @@ func (h internalRoutes) serveStateDisk(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, wire.DiskOrder{Command: h.Registry.StateDisks.Note(&d, h.Term.Now())})
 }
 
+// serveMetadataCopy answers wire.PathMetadataCopy.
+func (h internalRoutes) serveMetadataCopy(ctx *fasthttp.RequestCtx) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, 4<<10)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	var c wire.MetadataCopy
+	if err = json.Unmarshal(body.Bytes, &c); err == nil {
+		_, _, err = net.SplitHostPort(c.Server)
+	}
+	if err != nil || c.Dir == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "name the server and the directory of the metadata")
+		return
+	}
+	h.Registry.Metadata.Note(c, h.Term.Now())
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
 // serveSeatTurn answers wire.PathSeatTurn.
 func (h internalRoutes) serveSeatTurn(ctx *fasthttp.RequestCtx) {
 	body, err := httpx.ReadBody(ctx, h.api.beats, 1<<10)

@@ -149,6 +149,8 @@ var leaderRoutes = map[string]leaderRoute{
 	"/disk/" + wire.DiskPlan:    diskRoute,
 	"/disk/" + wire.DiskMove:    diskRoute,
 
+	wire.PathMetadataCopy: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveMetadataCopy), passing: asIs},
+
 	wire.PathStateDisk: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStateDisk), passing: asIs},
 	wire.PathSeatTurn:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveSeatTurn), passing: asIs},
 	wire.PathOverview:  {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},

@@ -34,6 +34,7 @@ type Controller struct {
 	Fronts      Fronts
 	Failures    Failures
 	StateDisks  StateDisks
+	Metadata    MetadataCopies
 	SeatTurn    SeatTurn
 }
 
