@@ -24,6 +24,7 @@ const (
 	opJoin   = "join"   // to the leader: add me as a member
 	opRetire = "retire" // from the leader: a seat has a new generation
 	opProbe  = "probe"  // from a leader with a bad disk: can you write right now?
+	opTurn   = "turn"   // to the leader: may I do work that slows me down?
 )
 
 // Servers tell each other a version. Servers of the first release tell none, which is 0.
@@ -202,6 +203,8 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 		if err = ms.cfg.Admit(request.Version); err == nil {
 			err = ms.admit(ctx, &request)
 		}
+	case opTurn:
+		err = ms.store.turns.grant(request.From)
 	case opProbe:
 		within, cancel := context.WithTimeout(ctx, ms.cfg.Timeouts.Heartbeat*3/4)
 		defer cancel()
@@ -213,7 +216,7 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 	if err != nil {
 		reply.Error = err.Error()
 	}
-	if request.Op != opHello && request.Op != opProbe {
+	if request.Op != opHello && request.Op != opProbe && request.Op != opTurn {
 		ms.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
 	}
 	return json.NewEncoder(conn).Encode(reply) == nil && request.Member && request.Origin != "" && request.Origin == reply.Origin

@@ -34,6 +34,7 @@ type attendance struct {
 	mu       sync.Mutex
 	absent   map[string]absence
 	troubled map[string]absence // members that respond, and are of no use; this server may be one
+	level    map[string]bool    // members whose log has kept up with the leader's log
 	leader   string             // the other member that has said that it leads
 	traits   map[string]traits  // as members have last said
 

@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -30,6 +31,10 @@ const (
 	// The log is kept for a follower that has made progress within holdTime, up to holdFactor times KeepBytes.
 	holdTime   = 30 * time.Second
 	holdFactor = 64
+	// segmentsKept is the number of files that KeepBytes of log take.
+	segmentsKept = 4
+	// trimBeats is the least number of Timeouts.Heartbeat between two checkpoints whose only aim is to cut the log.
+	trimBeats = 10
 )
 
 // checkpoint returns the last checkpoint, or the zero value.
@@ -44,6 +49,7 @@ func (o *onDisk) checkpoint() (c checkpoint) {
 func (o *onDisk) checkpointRegularly(ctx context.Context) {
 	tick := time.NewTicker(o.Timeouts.Heartbeat / 2)
 	defer tick.Stop()
+	atStart, trimmed := o.applied.Load(), time.Now()
 	for {
 		select {
 		case <-ctx.Done():
@@ -56,10 +62,28 @@ func (o *onDisk) checkpointRegularly(ctx context.Context) {
 		last, applied := o.checkpoint().Meta.Index, o.applied.Load()
 		tight := !o.reserve.Refill() // then the log gives its space back
 		due := applied > last && (tight || applied-last >= o.SnapshotEvery || o.log.BytesAfter(last) >= o.KeepBytes/2)
+		// The log is cut only after a checkpoint, and the state may have shrunk since the last one. Raft takes none before its first command.
+		if !due && applied > atStart && o.hasSurplus() && time.Since(trimmed) >= trimBeats*o.Timeouts.Heartbeat {
+			due, trimmed = true, time.Now()
+		}
 		if due && o.isHealthy() {
 			_ = o.store.raft.Snapshot().Error() // Raft logs it
 		}
 	}
+}
+
+// keptBytes returns how much of the log is kept for a server that was away.
+func (o *onDisk) keptBytes() int64 {
+	if o.Size == nil {
+		return o.KeepBytes
+	}
+	return min(max(cmp.Or(o.Size(), o.KeepBytes), o.KeepBytes/16), o.KeepBytes)
+}
+
+// hasSurplus reports whether the log of a small state has a whole file more than is kept.
+func (o *onDisk) hasSurplus() bool {
+	kept := o.keptBytes()
+	return kept < o.KeepBytes && o.log.BytesAfter(0) > kept+o.KeepBytes/segmentsKept
 }
 
 // Snapshot implements raft.FSM.
@@ -161,8 +185,8 @@ func (l keptLog) DeleteRange(from, to uint64) error {
 	if last, _ := l.LastIndex(); to >= last || !o.reserve.Refill() {
 		return l.LogStore.DeleteRange(from, to)
 	}
-	needed := o.followers.oldestNeeded()
-	for to >= from && (o.log.BytesAfter(to) < o.KeepBytes || to >= needed && o.log.BytesAfter(to) < holdFactor*o.KeepBytes) {
+	needed, kept := o.followers.oldestNeeded(), o.keptBytes()
+	for to >= from && (o.log.BytesAfter(to) < kept || to >= needed && o.log.BytesAfter(to) < holdFactor*o.KeepBytes) {
 		to--
 	}
 	if to < from {

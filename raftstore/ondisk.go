@@ -48,6 +48,9 @@ type DiskConfig struct {
 	Seed bool
 	// KeepBytes is how much of the log is kept, so that a server that was away needs no snapshot (default 64 MiB).
 	KeepBytes int64
+	// Size returns the bytes of the machine's state without waiting, or 0 if it does not know them. It may be nil. A small state is cheaper to
+	// send than a long log, so less than KeepBytes is kept for it.
+	Size func() int64
 	// Fail is required. It is told why this server must not go on: ErrTwoStates or ErrSuperseded. It may be called repeatedly, and must not block.
 	Fail func(error)
 	// Probe reads from the machine's file, so that reads which hang are noticed. Close closes the machine, as the last step of Store.Close.
@@ -109,7 +112,7 @@ func openOnDisk(cfg DiskConfig, machine DiskMachine) (_ *onDisk, _ *disk, err er
 	if o.stable, err = openStableFile(cfg.Dir, o.reserve); err != nil {
 		return nil, nil, err
 	}
-	if o.log, err = seglog.Open(vfs.OS, cfg.Dir, cfg.KeepBytes/4); errors.Is(err, seglog.ErrDamaged) {
+	if o.log, err = seglog.Open(vfs.OS, cfg.Dir, cfg.KeepBytes/segmentsKept); errors.Is(err, seglog.ErrDamaged) {
 		return nil, nil, fmt.Errorf("%w: %w", ErrDamaged, err)
 	} else if err != nil {
 		return nil, nil, err

@@ -52,8 +52,10 @@ func (a *attendance) noteProgress(heard map[string]admitReply, own admitReply) {
 		}
 	}
 	moved, troubled := map[string]progress{}, map[string]absence{}
+	a.level = map[string]bool{}
 	for id, reply := range replies {
 		moved[id] = a.progress[id].next(reply, goal)
+		a.level[id] = moved[id].reached
 		if reply.Trouble != "" || moved[id].still >= stuckRounds {
 			troubled[id] = absence{cmp.Or(a.troubled[id].since, time.Now()), cmp.Or(reply.Trouble, stuckText)}
 		}
@@ -61,6 +63,13 @@ func (a *attendance) noteProgress(heard map[string]admitReply, own admitReply) {
 	a.progress, a.troubled = moved, troubled
 	a.caughtUp.Store(moved[own.ID].reached)
 	a.stuck.Store(moved[own.ID].still >= stuckRounds)
+}
+
+// isLevel reports whether a member had, in the last roll call, the log that the leader had a moment before.
+func (a *attendance) isLevel(id string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.level[id]
 }
 
 // troubleOf returns since when a member that responds is of no use and why, or the zero value.

@@ -89,6 +89,9 @@ func removeDamaged(ctx context.Context, aside string, from kv.Local, log *slog.L
 	return true
 }
 
+// noGroup is for a member that is opened without its Raft.
+var noGroup = boltkv.Group{Propose: func([]byte) error { return store.ErrClosed }, TakeTurn: func(context.Context) bool { return false }}
+
 // Recover makes a group of one of a stopped member, when a majority is lost for good. It calls agree before it changes anything, and gives up on its
 // error. Commits that the member has stored count, whether the group had decided on them or not. Errors: those of raftstore.RecoverOnDisk,
 // boltkv.ErrInUse, store.ErrDamaged.
@@ -98,7 +101,7 @@ func Recover(dir string, log *slog.Logger, agree func(raftstore.Remains) error) 
 	}
 	ended, cancel := context.WithCancel(context.Background())
 	cancel() // a full disk is an error here, and no reason to wait
-	m := &machine{dir: dir, log: log, life: ended, propose: func([]byte) error { return store.ErrClosed }}
+	m := &machine{dir: dir, log: log, life: ended, group: noGroup}
 	if err := m.open(); err != nil {
 		return err
 	}

@@ -27,9 +27,8 @@ type machine struct {
 	dir     string
 	opts    store.Options
 	log     *slog.Logger
-	propose func(record []byte) error
+	group   boltkv.Group
 	members format.Census
-	halted  func() <-chan struct{} // see raftstore.Store.Stalled
 	fault   func(write bool) error // see Config
 	life    context.Context        // after its end, a commit that fails is not tried again
 
@@ -47,7 +46,7 @@ type files struct {
 }
 
 func (m *machine) open() error {
-	r, err := boltkv.OpenReplica(m.dir, m.log, m.propose, m.halted)
+	r, err := boltkv.OpenReplica(m.dir, m.log, m.group)
 	if err != nil {
 		return err
 	}
@@ -142,6 +141,8 @@ func (m *machine) use(do func(*files) error) error {
 }
 
 func (m *machine) Position() uint64 { return m.files.Load().Applied() }
+
+func (m *machine) size() int64 { return m.files.Load().FileBytes() }
 
 func (m *machine) Healthy() bool { return !m.stalled.Load() && m.broken() == nil }
 

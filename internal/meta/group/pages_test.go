@@ -22,7 +22,7 @@ func TestEveryDamagedPageCountsAsDamage(t *testing.T) {
 		t.Fatal(err)
 	}
 	try := func(what string, at int, damaged []byte) {
-		m := &machine{dir: t.TempDir(), log: slog.New(slog.DiscardHandler), life: context.Background(), propose: func([]byte) error { return store.ErrClosed }}
+		m := &machine{dir: t.TempDir(), log: slog.New(slog.DiscardHandler), life: context.Background(), group: noGroup}
 		if err := os.WriteFile(filepath.Join(m.dir, boltkv.FileName), damaged, 0o600); err != nil {
 			t.Fatal(err)
 		}

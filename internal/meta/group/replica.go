@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/filer/store"
@@ -30,11 +31,13 @@ type replica struct {
 	incoming *listener
 	stop     context.CancelFunc
 	fatal    chan error
+	opened   atomic.Bool // the engine runs before raft is set
 }
 
 func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 	r := &replica{cfg: cfg, incoming: newListener(), fatal: make(chan error, 1)}
-	r.machine = &machine{dir: cfg.Dir, opts: cfg.Options, log: cfg.Log, propose: r.propose, members: r, halted: r.stalled, fault: cfg.engineFault}
+	r.machine = &machine{dir: cfg.Dir, opts: cfg.Options, log: cfg.Log, members: r, fault: cfg.engineFault,
+		group: boltkv.Group{Propose: r.propose, Stalled: r.stalled, TakeTurn: r.takeTurn}}
 	r.machine.life, r.stop = context.WithCancel(context.Background())
 	if err := r.machine.open(); err != nil {
 		r.stop()
@@ -49,7 +52,7 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 				defer cancel()
 				return r.dialRaft(ctx, address)
 			}},
-		Seed: seed, KeepBytes: cfg.KeepBytes, Probe: r.machine.probe, Close: r.machine.close,
+		Seed: seed, KeepBytes: cfg.KeepBytes, Size: r.machine.size, Probe: r.machine.probe, Close: r.machine.close,
 		Fail: func(err error) {
 			select {
 			case r.fatal <- err:
@@ -63,6 +66,7 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 	}
 	r.office = newOffice(r.raft)
 	r.office.close() // see beginning
+	r.opened.Store(true)
 	return r, nil
 }
 
@@ -73,6 +77,11 @@ func (r *replica) close() error {
 }
 
 func (r *replica) stalled() <-chan struct{} { return r.raft.Stalled() }
+
+// takeTurn lets one member at a time shrink its file. The copy slows a member down, so the others have to be able to commit without it.
+func (r *replica) takeTurn(ctx context.Context) bool {
+	return r.opened.Load() && len(r.raft.Members()) >= len(r.cfg.Peers) && r.raft.TakeTurn(ctx) == nil
+}
 
 func (r *replica) isStalled() bool {
 	select {

@@ -3,49 +3,55 @@ package boltkv
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"sync"
 	"time"
 
-	"weed/filer/store"
 	"weed/internal/meta/kv"
-	"weed/internal/task/pause"
 )
 
 const (
 	// startCheckTime is how long Open checks the file. The rest of a larger file is checked when it is read or scrubbed.
 	startCheckTime = time.Second
-	// A step of a check reads this much from one snapshot. Writes to the file wait meanwhile.
-	checkRows, checkBytes = 2_000, 4 << 20
-
-	scrubInterval = 24 * time.Hour
-	scrubRest     = 19 // pause as a multiple of a step's duration: the scrub takes a twentieth of one processor, or of the disk
+	// A step of a check reads at most this much from one snapshot, and for this long. Writes to the file wait meanwhile.
+	checkRows, checkBytes, checkStepTime = 2_000, 4 << 20, 50 * time.Millisecond
 )
 
-// scrub is the progress of a check. The check reads many snapshots, so each flush corrects the sum for the rows that it changes.
-type scrub struct {
-	mu    sync.Mutex // held by a step and by a flush
+// bookmark is a position in the order of all rows.
+type bookmark struct {
 	table kv.Table
 	from  string // the next key to read
-	sum   uint64 // sum of the checksums of the table's rows below from
 }
 
+func (p bookmark) isAfter(w kv.Write) bool {
+	return w.Table < p.table || w.Table == p.table && w.Key < p.from
+}
+
+// pass is the progress of a check. The check reads many snapshots, so each flush corrects the sum for the rows that it changes.
+type pass struct {
+	bookmark
+	sum      uint64 // of the checksums of the table's rows below from
+	lacksSum bool   // a crash has lost the sum of this table
+}
+
+// The passes of a file. The scrub has its own pass, so that it keeps its place while somebody checks the whole file.
+const (
+	checkPass = iota
+	scrubPass
+	passes
+)
+
 // Check reads the whole file while the engine keeps working. Errors: store.ErrDamaged.
-func (e *Engine) Check(ctx context.Context) error { return closedOr(e.db.check(ctx, 0)) }
-
-// Damage implements kv.Engine.
-func (e *Engine) Damage() error { return e.db.knownDamage() }
-
-// scrubRegularly finds damage in rows that nobody reads, while backups still have them.
-func (e *Engine) scrubRegularly() {
-	// The first scrub comes early, so that a server which restarts every day is scrubbed, too.
-	for wait := e.cfg.scrubEvery / 100; pause.For(e.life, wait); wait = e.cfg.scrubEvery {
-		if err := e.db.check(e.life, scrubRest); err != nil && e.life.Err() == nil && !errors.Is(err, store.ErrDamaged) {
-			e.cfg.log.Warn("the scrub of the store failed", "error", err)
+func (e *Engine) Check(ctx context.Context) error {
+	for {
+		db := e.file()
+		if err := db.check(ctx); err == nil || db == e.file() && err != errReplaced {
+			return closedOr(err)
 		}
 	}
 }
+
+// Damage implements kv.Engine.
+func (e *Engine) Damage() error { return e.file().knownDamage() }
 
 // checkFor checks as much as it can in a given time. Any damage is recorded in f. Nothing may write meanwhile.
 func (f *file) checkFor(limit time.Duration) {
@@ -61,32 +67,37 @@ func (f *file) checkAll(ctx context.Context) error {
 	if err := f.inspect(func(s *snapshot) error { return s.checkPages(ctx) }); err != nil {
 		return err
 	}
-	return f.check(ctx, 0)
+	return f.check(ctx)
 }
 
-// check verifies all rows. After each step it pauses for rest times the step's duration, unless another check is waiting.
-func (f *file) check(ctx context.Context, rest int) error {
-	if rest == 0 {
-		f.urgent.Add(1)
-		defer f.urgent.Add(-1)
-	}
+// check verifies all rows, without pauses.
+func (f *file) check(ctx context.Context) error {
 	select {
 	case f.checking <- struct{}{}:
 		defer func() { <-f.checking }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	f.stepping.Lock()
+	f.passes[checkPass] = pass{}
+	f.stepping.Unlock()
+	return f.verify(ctx, checkPass, func(time.Duration) {})
+}
+
+// verify takes a pass to the end of the file. It calls rest between two steps.
+func (f *file) verify(ctx context.Context, which int, rest func(took time.Duration)) error {
 	// Snapshots keep a copy of each table's root page until the next write. A check has to see what the file has now.
 	_ = f.write(func() error { f.layout.Store(nil); return nil })
 	var dirs directories
-	err := cmp.Or(f.knownDamage(), f.inspect(dirs.begin))
-	for t := kv.Table(0); t < kv.Tables && err == nil; t++ {
-		for first, more := true, true; more && err == nil; first = false {
-			begun := time.Now()
-			if more, err = f.checkStep(t, first, &dirs); f.urgent.Load() == 0 {
-				pause.For(ctx, time.Duration(rest)*time.Since(begun))
-			}
-			err = cmp.Or(err, ctx.Err())
+	err := f.knownDamage()
+	if err == nil && f.legacy {
+		err = f.inspect(dirs.begin)
+	}
+	for more := true; more && err == nil; {
+		begun := time.Now()
+		if more, err = f.checkStep(&f.passes[which], &dirs); more && err == nil {
+			rest(time.Since(begun))
+			err = ctx.Err()
 		}
 	}
 	if err == nil && f.legacy {
@@ -95,30 +106,40 @@ func (f *file) check(ctx context.Context, rest int) error {
 	return err
 }
 
-func (f *file) checkStep(t kv.Table, first bool, dirs *directories) (more bool, err error) {
-	p := &f.scrub
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if first {
-		p.table, p.from, p.sum = t, "", 0
+// checkStep moves a pass on. After the last row the pass is at the beginning again, and more is false.
+func (f *file) checkStep(progress *pass, dirs *directories) (more bool, _ error) {
+	f.stepping.Lock()
+	defer f.stepping.Unlock()
+	if f.replaced {
+		return false, errReplaced
 	}
-	err = f.inspect(func(s *snapshot) error {
-		c := s.walk(t, s.pages.forScrub())
+	p, begun := *progress, time.Now()
+	err := f.inspect(func(s *snapshot) error {
+		c := s.walk(p.table, s.pages.forScrub())
 		c.seek(p.from)
-		for rows, bytes := 0, 0; c.key != nil && rows < checkRows && bytes < checkBytes; c.next() {
+		for rows, bytes := 0, 0; c.key != nil; c.next() {
+			if rows == checkRows || bytes >= checkBytes || rows > 0 && time.Since(begun) >= checkStepTime {
+				p.from = string(c.key)
+				return nil
+			}
 			value := c.value()
 			if rows, bytes = rows+1, bytes+len(value); !f.legacy && value != nil {
 				p.sum += uint64(rowSumOf(c.treeCursor.value))
-			} else if f.legacy && t == kv.Tree {
+			} else if f.legacy && p.table == kv.Tree {
 				dirs.note(c.key, value)
 			}
 		}
-		if p.from, more = string(c.key), c.key != nil; c.err == nil && !more && !f.legacy && p.sum != s.tables[t].sum {
-			return f.distrust(fmt.Sprintf("table %s has lost rows, or has outdated ones", t))
+		if c.err == nil && !f.legacy && !p.lacksSum && p.sum != s.tables[p.table].sum {
+			return f.distrust(fmt.Sprintf("table %s has lost rows, or has outdated ones", p.table))
 		}
+		p = pass{bookmark: bookmark{table: (p.table + 1) % kv.Tables}}
 		return c.err
 	})
-	return more, err
+	if err != nil {
+		return false, err
+	}
+	*progress = p
+	return p.bookmark != bookmark{}, nil
 }
 
 // checkPages reads all pages until ctx ends, and checks that each is either in use or free. Nothing may write meanwhile.

@@ -252,10 +252,9 @@ func TestCheckFollowsFlushes(t *testing.T) {
 		}
 	}
 	change(6 * checkRows)
-	steps := 0
-	for more := true; more; steps++ {
-		var err error
-		if more, err = s.db.checkStep(kv.Bodies, steps == 0, nil); err != nil {
+	steps, p := 0, &s.db.passes[checkPass]
+	for p.table = kv.Bodies; p.table == kv.Bodies; steps++ {
+		if _, err := s.db.checkStep(p, nil); err != nil {
 			t.Fatal(err)
 		}
 		change(100)

@@ -81,6 +81,17 @@ func (e *Engine) commit() {
 	}
 }
 
+// do has the committer run a task.
+func (e *Engine) do(task func() error) error {
+	done := make(chan error, 1)
+	select {
+	case e.tasks <- func() { done <- task() }:
+		return <-done
+	case <-e.life.Done():
+		return store.ErrClosed
+	}
+}
+
 // gather adds waiting changes to a batch. It waits until the batch has the expected number of changes, or until the timeout.
 func (e *Engine) gather(batch []*change, expected int, over <-chan time.Time) []*change {
 	size, limit := batch[0].Bytes, maxBatchBytes
@@ -250,6 +261,12 @@ func (e *Engine) rotate(n int) error {
 			return err
 		}
 	}
+	e.freeze()
+	return nil
+}
+
+// freeze switches to the other log, whose changes must be in the file, and begins to write the current log's changes into the file.
+func (e *Engine) freeze() {
 	e.mu.Lock()
 	e.frozen = e.active
 	e.active = &generation{Point: e.frozen.Point}
@@ -257,7 +274,6 @@ func (e *Engine) rotate(n int) error {
 	e.journal.rotate()
 	e.beginFlush()
 	e.lookAtSpace()
-	return nil
 }
 
 // beginFlush writes the frozen generation into the file in the background.

@@ -27,16 +27,15 @@ func (e *Engine) TakesContents(budget int64) bool {
 // budgetedBytes returns what counts against the budget: the file's pages in use, and the changes that are only in the logs. Without the logs, a
 // budget of a few MiB would take effect only after 16 MiB. Only the committer calls it.
 func (e *Engine) budgetedBytes() int64 {
-	var pages int64
-	if err := e.db.inspect(func(s *snapshot) error { pages = int64(s.pages.count); return nil }); err != nil {
+	now, err := e.db.filling()
+	if err != nil {
 		return math.MaxInt64 // the file is damaged, and accepts no changes
 	}
-	stats := e.db.Stats()
 	logged := e.journal.ends[e.journal.now].End() + e.journal.counted
 	if e.frozen != nil {
 		logged += e.cfg.logBytes
 	}
-	return max(pages-int64(stats.FreePageN+stats.PendingPageN), 0)*int64(e.db.pageBytes) + logged
+	return now.usedBytes + logged
 }
 
 // takesContents reports whether a disk has space for contents. On 32-bit systems the file is limited to 2 GiB, all of which is kept for records.

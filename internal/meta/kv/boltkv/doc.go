@@ -7,8 +7,10 @@
 // The logs are bounded: updates wait while both are full. After a crash, Open replays them. A record that the crash has torn ends the replay. A
 // damaged record that is followed by later records is an error, and Open then changes nothing.
 //
-// Every row in the file has checksums (rows.go), and a scrub reads all rows every day (check.go). A damaged file opens if it can, serves its intact
+// Every row in the file has checksums (rows.go), and a scrub reads all rows every day (check.go, scrub.go). A damaged file opens if it can, serves its intact
 // rows, and accepts no changes. Salvage copies the intact rows into a new file.
+//
+// A file that is mostly free is replaced by a compact copy while the engine serves (shrink.go, compactcopy.go).
 //
 // A Replica is an engine in a group of machines. The group's log takes the place of the two logs (replica.go, transfer.go).
 //

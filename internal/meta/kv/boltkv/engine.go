@@ -27,7 +27,7 @@ const FileName = "filer.db"
 type Engine struct {
 	cfg             config
 	dir             string
-	db              *file
+	inUse           atomic.Pointer[file] // see file
 	feed            *kv.Feed
 	reserve         *reserve.File
 	changes         chan *change
@@ -35,13 +35,16 @@ type Engine struct {
 	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
 	budgeted        atomic.Int64 // see budgetedBytes
+	fileBytes       atomic.Int64 // see FileBytes
 	raised          atomic.Bool  // see Raised
 	writes          logWrites
+	scrubber        scrubber
 
 	life    context.Context // ended by Close
 	end     context.CancelFunc
 	once    sync.Once
 	group   sync.WaitGroup
+	upkeep  sync.WaitGroup // the scrub and the shrinking, which may wait for readers
 	closing error
 
 	// Only the committer changes the state, and it holds mu meanwhile.
@@ -58,8 +61,9 @@ type Engine struct {
 
 var _ kv.Local = (*Engine)(nil)
 
-// state is what a reader needs besides the file.
+// state is what a reader needs.
 type state struct {
+	db       *file       // only shrinking replaces it, while no flush runs
 	kv.Point             // of the last durable commit
 	active   *generation // the commits in the current log
 	frozen   *generation // the commits that are being written into the file; nil if there are none
@@ -75,6 +79,7 @@ type config struct {
 	listed       int           // with at most this many free pages, every transaction of the file writes the free list
 	startCheck   time.Duration // how long Open checks the file
 	scrubEvery   time.Duration // 0: no scrub
+	shrinkEvery  time.Duration // 0: the file never shrinks
 	oldFormat    bool          // new files get no checksums, and old ones are not migrated
 	plain        bool          // no logs: each update is a transaction of the file
 	noSync       bool          // the file's transactions need not survive a crash of the machine
@@ -82,7 +87,9 @@ type config struct {
 	propose func(record []byte) error
 	// stalled returns a channel that is closed while a commit of a Replica may wait for ever. It may be nil.
 	stalled func() <-chan struct{}
-	// fault is called before a generation is written into the file, and with nil before each step of a migration.
+	// takeTurn is Group.TakeTurn. It is nil without a group.
+	takeTurn func(context.Context) bool
+	// fault is called before a generation is written into the file, and with nil before each step of a migration or of a compact copy.
 	fault func(*generation) error
 }
 
@@ -93,7 +100,7 @@ func Open(dir string, log *slog.Logger) (*Engine, error) {
 
 func usualConfig(log *slog.Logger) config {
 	return config{disk: vfs.OS, log: log, logBytes: logBytes, reserveBytes: reserveBytes, listed: listedPages,
-		startCheck: startCheckTime, scrubEvery: scrubInterval}
+		startCheck: startCheckTime, scrubEvery: scrubInterval, shrinkEvery: shrinkInterval}
 }
 
 // OpenPlain opens an engine that makes each update one transaction of the file, without logs. It is a baseline for benchmarks.
@@ -115,8 +122,11 @@ func openWith(dir string, cfg config) (*Engine, error) {
 	if err != nil {
 		return nil, withAdvice(err)
 	}
-	e := &Engine{cfg: cfg, dir: dir, db: db, changes: make(chan *change, maxBatch), flushed: make(chan error, 1), tasks: make(chan func()),
+	_ = os.Remove(db.path + compactSuffix) // a crash may have left it. It only takes space, and the next copy tries again
+	e := &Engine{cfg: cfg, dir: dir, changes: make(chan *change, maxBatch), flushed: make(chan error, 1), tasks: make(chan func()),
 		reserve: reserve.New(cfg.disk, filepath.Join(dir, reserveName), cfg.reserveBytes)}
+	e.use(db)
+	e.scrubber = scrubber{cfg: &e.cfg, dir: dir, file: e.file}
 	if err := e.recover(); err != nil {
 		return nil, withAdvice(errors.Join(err, e.db.Close()))
 	}
@@ -129,7 +139,10 @@ func openWith(dir string, cfg config) (*Engine, error) {
 	e.lookAtSpace()
 	e.group.Go(e.commit)
 	if cfg.scrubEvery > 0 {
-		e.group.Go(e.scrubRegularly)
+		e.upkeep.Go(func() { e.scrubber.run(e.life) })
+	}
+	if cfg.shrinkEvery > 0 && e.HasChecksums() {
+		e.upkeep.Go((&shrinker{Engine: e}).run)
 	}
 	return e, nil
 }
@@ -141,6 +154,7 @@ func (e *Engine) recover() (err error) {
 	if err != nil {
 		return err
 	}
+	e.scrubber.load(&h)
 	if e.journal, err = openJournal(e.cfg.disk, e.dir, h.salt); err != nil {
 		return err
 	}
@@ -189,8 +203,19 @@ func makeDir(disk vfs.FS, dir string) error {
 	return nil
 }
 
+// file returns the file that is in use, for callers other than the committer. It takes no lock, because a reader may hold mu on a disk that hangs.
+func (e *Engine) file() *file { return e.inUse.Load() }
+
+// use makes a file the file that is in use.
+func (e *Engine) use(db *file) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.db = db
+	e.inUse.Store(db)
+}
+
 // HasChecksums reports whether the file has the current format. If not, older releases can still open and change it.
-func (e *Engine) HasChecksums() bool { return !e.db.legacy }
+func (e *Engine) HasChecksums() bool { return !e.file().legacy }
 
 // Update implements kv.Engine.
 func (e *Engine) Update(ctx context.Context, cost kv.Cost, write func(kv.Txn) error) error {
@@ -266,6 +291,9 @@ func (e *Engine) Close() error {
 		e.end()
 		e.group.Wait()
 		e.feed.Close()
+		if e.upkeep.Wait(); e.db.isScrubbing() && e.db.knownDamage() == nil {
+			e.scrubber.save() // after the last flush, so that the sum fits the file
+		}
 		e.closing = errors.Join(e.closing, e.db.finish(), e.journal.close(), e.db.Close())
 	})
 	return e.closing

@@ -40,14 +40,20 @@ type file struct {
 	misplaced atomic.Pointer[error]  // damage after which a row with right checksums may still be outdated
 	orphan    atomic.Uint64          // in a legacy file, the id of a directory that has rows but does not exist
 	checking  chan struct{}          // holds a token while check runs
-	urgent    atomic.Int32           // calls of check that must not pause
-	scrub     scrub
+	// syncName makes the file's name durable. It is nil unless that has failed when the file replaced another file.
+	syncName atomic.Pointer[func() error]
 	// A bad sector may take seconds to fail, so it is not read again.
 	badMeta  atomic.Pointer[error]
 	badPages sync.Map    // has the ids as keys
 	mayFault atomic.Bool // a page of the mapping is known to be unreadable
 
+	stepping sync.Mutex // held by a flush, and by a step of a pass or of a copy
+	passes   [passes]pass
+	copy     *compactCopy // nil unless the file is being shrunk
+	replaced bool         // by its copy
+
 	mu      sync.Mutex
+	uses    uint64 // calls of borrow
 	idle    []*snapshot
 	writers int    // calls of Update and Close in flight
 	writes  uint64 // such calls that have ended
@@ -105,7 +111,7 @@ func openBoltOr(path string, opts bbolt.Options, instead func(*file) (*os.File, 
 	case err != nil:
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	// The process that held the lock may have replaced the file by a migrated one.
+	// The process that held the lock may have replaced the file by a copy.
 	opened, err := f.raw.Stat()
 	if named, _ := os.Stat(path); err != nil || !os.SameFile(opened, named) {
 		return nil, errors.Join(fmt.Errorf("open %s: %w", path, ErrInUse), err, f.Close())
@@ -197,6 +203,7 @@ func (f *file) header() (h header, err error) {
 // borrow returns a snapshot that shows every Update that has ended.
 func (f *file) borrow() (*snapshot, error) {
 	f.mu.Lock()
+	f.uses++
 	if last := len(f.idle) - 1; last >= 0 {
 		s := f.idle[last]
 		f.idle = f.idle[:last]
@@ -220,6 +227,12 @@ func (f *file) borrow() (*snapshot, error) {
 	return s, nil
 }
 
+func (f *file) useCount() uint64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.uses
+}
+
 // giveBack ends the use of a snapshot and of all values that it has returned.
 func (f *file) giveBack(s *snapshot) {
 	f.mu.Lock()
@@ -235,6 +248,13 @@ func (f *file) giveBack(s *snapshot) {
 
 // Update runs a transaction of bbolt.
 func (f *file) Update(do func(*bbolt.Tx) error) error {
+	// A crash could still bring the replaced file back. The logs must keep every change that the replaced file lacks.
+	if syncName := f.syncName.Load(); syncName != nil {
+		if err := (*syncName)(); err != nil {
+			return err
+		}
+		f.syncName.Store(nil)
+	}
 	return f.write(func() error {
 		tx, err := f.begin(true)
 		if err != nil {

@@ -14,8 +14,8 @@ type flush struct {
 	db      *file
 	header  header // after the transaction
 	seeds   [kv.Tables]seed
-	scanned uint64  // what the transaction adds to scrub.sum
-	fill    float64 // page fill factor when a file is copied; otherwise 0
+	scanned [passes]uint64 // what the transaction adds to the sum of each pass
+	fill    float64        // page fill factor when a file is copied; otherwise 0
 }
 
 // apply writes rows into the file in one transaction. to is the file's new point, or nil to keep the current point.
@@ -23,8 +23,8 @@ func (f *file) apply(writes []kv.Write, to *kv.Point, fill float64) error {
 	if err := f.knownDamage(); err != nil {
 		return err
 	}
-	f.scrub.mu.Lock()
-	defer f.scrub.mu.Unlock()
+	f.stepping.Lock()
+	defer f.stepping.Unlock()
 	w := &flush{db: f, fill: fill}
 	if err := f.inspect(func(s *snapshot) error { return w.prepare(s, writes) }); err != nil {
 		return err
@@ -32,11 +32,16 @@ func (f *file) apply(writes []kv.Write, to *kv.Point, fill float64) error {
 	if to != nil {
 		w.header.Point = *to
 	}
-	err := f.Update(func(tx *bbolt.Tx) error { return w.write(tx, writes) })
-	if err == nil {
-		f.scrub.sum += w.scanned
+	if err := f.Update(func(tx *bbolt.Tx) error { return w.write(tx, writes) }); err != nil {
+		return err
 	}
-	return err
+	for i, sum := range w.scanned {
+		f.passes[i].sum += sum
+	}
+	if f.copy != nil {
+		f.copy.follow(writes)
+	}
+	return nil
 }
 
 // prepare checks the pages that bbolt is about to rewrite, because bbolt would turn a damaged page into a valid page that lacks rows. It also
@@ -68,8 +73,11 @@ func (w *flush) prepare(s *snapshot, writes []kv.Write) error {
 }
 
 func (w *flush) count(row kv.Write, sum uint64) {
-	if w.header.tables[row.Table].sum += sum; row.Table == w.db.scrub.table && row.Key < w.db.scrub.from {
-		w.scanned += sum
+	w.header.tables[row.Table].sum += sum
+	for i := range w.scanned {
+		if p := &w.db.passes[i]; row.Table == p.table && row.Key < p.from {
+			w.scanned[i] += sum
+		}
 	}
 }
 

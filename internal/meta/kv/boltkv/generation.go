@@ -23,6 +23,18 @@ func (g *generation) isEmpty() bool {
 	return true
 }
 
+// deletions counts the rows whose last change has deleted them. Nothing may be added meanwhile.
+func (g *generation) deletions() (rows int) {
+	for i := range g.tables {
+		for n := g.tables[i].heads[0]; n != nil; n = n.next {
+			if n.value == nil {
+				rows++
+			}
+		}
+	}
+	return rows
+}
+
 // get returns the value that a row had at a position. ok is false if the generation is nil, or had not changed the row by then.
 func (g *generation) get(t kv.Table, key string, position uint64) (value []byte, ok bool) {
 	if g == nil {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -71,7 +70,7 @@ func (e *Engine) migrate() error {
 	old, begun := e.db, time.Now()
 	b, err := e.copyLegacy()
 	if b != nil && b.path == old.path { // the copy has replaced the old file
-		e.db = b.file
+		e.use(b.file)
 		e.cfg.log.Info("the store has checksums now; older releases no longer open it", "file", b.path, "took", time.Since(begun).Round(time.Millisecond))
 		return errors.Join(err, old.Close())
 	}
@@ -119,22 +118,15 @@ func (e *Engine) copyLegacy() (*builder, error) {
 }
 
 func (e *Engine) checkSpaceForCopy() error {
-	u, err := e.cfg.disk.Usage(e.dir)
-	if err != nil || u.TotalBytes == 0 {
-		return nil //nolint:nilerr // unknown: the copy will show
+	now, err := e.db.filling()
+	if err != nil {
+		return err
 	}
-	var need int64
-	err = e.db.inspect(func(s *snapshot) error {
-		need = (s.tx.Size()-int64(e.db.Stats().FreePageN)*int64(e.db.pageBytes))/4*5 + tightBytes
-		return nil
-	})
-	if part, statErr := os.Stat(e.db.path + partSuffix); statErr == nil {
+	need := now.usedBytes/4*5 + tightBytes
+	if part, err := os.Stat(e.db.path + partSuffix); err == nil {
 		need -= part.Size()
 	}
-	if err == nil && need > int64(u.FreeBytes) {
-		err = fmt.Errorf("a copy needs %d MiB of free disk space, and %d MiB are free", need>>20, u.FreeBytes>>20)
-	}
-	return err
+	return e.checkFreeSpace(need)
 }
 
 // openPart opens the unfinished copy of a file with this header, or else a new file.

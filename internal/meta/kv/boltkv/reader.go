@@ -39,15 +39,15 @@ func (e *Engine) view(ctx context.Context, read func(kv.Reader) error) (kv.Point
 	// The lock keeps the file from getting ahead of the position before the snapshot is taken.
 	e.mu.RLock()
 	now := e.state
-	snap, err := e.db.borrow()
+	snap, err := now.db.borrow()
 	e.mu.RUnlock()
 	if err != nil {
 		return kv.Point{}, closedOr(err)
 	}
-	defer e.db.giveBack(snap)
+	defer now.db.giveBack(snap)
 	r := &reader{layers: [3]*generation{now.active, now.frozen}, position: now.Position, floors: now.floors, snap: snap}
-	err = e.db.guard(func() error { return read(r) })
-	return now.Point, e.db.note(cmp.Or(r.err, err))
+	err = now.db.guard(func() error { return read(r) })
+	return now.Point, now.db.note(cmp.Or(r.err, err))
 }
 
 // closedOr returns store.ErrClosed if err says that the file is closed, and otherwise err.

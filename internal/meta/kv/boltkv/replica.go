@@ -3,6 +3,7 @@ package boltkv
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -45,12 +46,21 @@ func IsReplica(dir string) bool {
 	return err == nil
 }
 
-// OpenReplica opens the engine in a directory, which may have been used by Open before. propose passes a record to Apply of all replicas, and
-// returns what Apply of this replica has returned. The replica does not use the record's memory again. stalled returns a channel that is closed
-// while Update is not to wait; it may be nil.
-func OpenReplica(dir string, log *slog.Logger, propose func(record []byte) error, stalled func() <-chan struct{}) (Replica, error) {
+// Group is what a Replica needs of its group.
+type Group struct {
+	// Propose passes a record to Apply of all replicas, and returns what Apply of this replica has returned. The replica does not use the
+	// record's memory again.
+	Propose func(record []byte) error
+	// Stalled returns a channel that is closed while Update is not to wait. It may be nil.
+	Stalled func() <-chan struct{}
+	// TakeTurn reports whether the replica may work on shrinking its file for the next moment.
+	TakeTurn func(context.Context) bool
+}
+
+// OpenReplica opens the engine in a directory, which may have been used by Open before.
+func OpenReplica(dir string, log *slog.Logger, group Group) (Replica, error) {
 	cfg := usualConfig(log)
-	cfg.propose, cfg.stalled = propose, stalled
+	cfg.propose, cfg.stalled, cfg.takeTurn = group.Propose, group.Stalled, group.TakeTurn
 	return openReplica(dir, cfg)
 }
 
@@ -68,23 +78,12 @@ func openReplica(dir string, cfg config) (Replica, error) {
 		err = nil // Damage reports it
 	}
 	if err == nil && !e.HasChecksums() {
-		err = fmt.Errorf("%s has the format of an older release, and a group needs the current format: the log says why it was not migrated", e.db.path)
+		err = fmt.Errorf("%s has the format of an older release, and a group needs the current format: the log says why it was not migrated", e.file().path)
 	}
 	if err != nil {
 		return Replica{}, errors.Join(err, e.Close())
 	}
 	return r, nil
-}
-
-// do has the committer run a task.
-func (r Replica) do(task func() error) error {
-	done := make(chan error, 1)
-	select {
-	case r.tasks <- func() { done <- task() }:
-		return <-done
-	case <-r.life.Done():
-		return store.ErrClosed
-	}
 }
 
 // Applied returns the number of the last commit.
@@ -178,7 +177,7 @@ func MoveFiles(dir, to string) error {
 	if err := os.MkdirAll(to, 0o750); err != nil {
 		return err
 	}
-	for _, name := range []string{FileName, logName(0), logName(1)} {
+	for _, name := range []string{FileName, logName(0), logName(1), scrubName} {
 		if err := os.Rename(filepath.Join(dir, name), filepath.Join(to, name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
 		}
