@@ -1,7 +1,10 @@
 package tree
 
 import (
+	"cmp"
 	"context"
+	pathpkg "path"
+	"strings"
 	"sync"
 	"time"
 
@@ -10,29 +13,40 @@ import (
 )
 
 const (
-	expireFirst   = time.Minute // delay of the first walk after the start
-	expireRest    = 19          // the walk pauses 19 times as long as it works, so it is active a twentieth of the time
-	expireMaxRest = 5 * time.Second
-	expireAtOnce  = 32 // concurrent removals, which share the store's syncs
+	expireFirst = time.Minute // delay of the first walk after the start
+	// The walk pauses 19 times as long as it works, so it is active a twentieth of the time. It slows down when clients keep the store busy.
+	expireRest = 19
+	// A pause takes at most this share of the interval between two walks, or expireMaxRest if that is longer.
+	expireRestShare = 60
+	expireMaxRest   = 5 * time.Second
+	expireAtOnce    = 32 // concurrent removals, which share the store's syncs
+
+	// expirySetting holds the path after which an unfinished walk continues. A short walk never writes it.
+	expirySetting   = "expiry"
+	expireSaveEvery = 30 * time.Second
 )
 
 // expiry is one walk over the tree that removes expired entries.
 type expiry struct {
-	tree  *Tree
-	due   []purge // expired entries of the last page
-	since time.Time
-	gone  int64
+	tree    *Tree
+	maxRest time.Duration
+	due     []purge // expired entries of the last page
+	since   time.Time
+	saved   time.Time // when the walk began, or last saved its place
+	gone    int64
 }
 
 // expireAll walks the tree slowly and repeatedly, to remove expired entries that no request touches. It returns when ctx ends.
 func (t *Tree) expireAll(ctx context.Context, interval time.Duration) {
+	unfinished := true // a restart may have interrupted a walk
 	for wait := min(expireFirst, interval); pause.For(ctx, wait); wait = interval {
-		x := expiry{tree: t, since: time.Now()}
-		err := WalkRecords(ctx, x.list, "/", x.visit)
-		if err == nil {
-			err = x.remove(ctx)
+		x := expiry{tree: t, maxRest: max(interval/expireRestShare, expireMaxRest), since: time.Now(), saved: time.Now()}
+		var saved []byte
+		if unfinished {
+			saved, _, _ = t.store.Setting(ctx, expirySetting) // without it the walk begins at the root
 		}
-		switch {
+		err := x.walk(ctx, string(saved))
+		switch unfinished = err != nil; {
 		case ctx.Err() != nil:
 		case err != nil:
 			t.log.Warn("not all of the tree was searched for entries that have expired", "removed", x.gone, "error", err)
@@ -42,12 +56,49 @@ func (t *Tree) expireAll(ctx context.Context, interval time.Duration) {
 	}
 }
 
+// walk searches the tree after a saved place, or all of it if that is "".
+func (x *expiry) walk(ctx context.Context, saved string) error {
+	// The rest of the saved directory comes first, and then the rest of each directory above it.
+	for place := "/" + strings.TrimPrefix(saved, "/"); ; {
+		parent, after := pathpkg.Split(place)
+		dir := store.Path(pathpkg.Clean(parent))
+		list := func(ctx context.Context, listed store.Path, opts store.ListOptions) ([]store.Record, error) {
+			if listed == dir {
+				opts.After = cmp.Or(opts.After, after)
+			}
+			return x.list(ctx, listed, opts)
+		}
+		if err := WalkRecords(ctx, list, dir, x.visit); err != nil {
+			return err
+		}
+		if place = string(dir); dir == "/" {
+			break
+		}
+	}
+	if err := x.remove(ctx); err != nil {
+		return err
+	}
+	x.save(ctx, "")
+	return nil
+}
+
+// save stores the place of the walk. Of several filers the last one wins: every place that is saved has been reached from the root.
+func (x *expiry) save(ctx context.Context, place string) {
+	x.saved = time.Now()
+	if old, version, err := x.tree.store.Setting(ctx, expirySetting); err == nil && string(old) != place {
+		_, _ = x.tree.store.SetSetting(ctx, expirySetting, version, []byte(place)) // a full store may refuse it, and needs the walk all the more
+	}
+}
+
 // list removes the expired entries of the previous page, pauses, and reads the next page.
 func (x *expiry) list(ctx context.Context, dir store.Path, opts store.ListOptions) ([]store.Record, error) {
 	if err := x.remove(ctx); err != nil {
 		return nil, err
 	}
-	if !pause.For(ctx, min(expireRest*time.Since(x.since), expireMaxRest)) {
+	if time.Since(x.saved) >= expireSaveEvery {
+		x.save(ctx, strings.TrimSuffix(string(dir), "/")+"/"+opts.After)
+	}
+	if !pause.For(ctx, min(expireRest*time.Since(x.since), x.maxRest)) {
 		return nil, ctx.Err()
 	}
 	x.since = time.Now()
