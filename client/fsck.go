@@ -54,6 +54,7 @@ type fsck struct {
 	c      *Client
 	result VolumeFsck
 	lists  []*needleList // by copy
+	found  func(FsckProblem)
 }
 
 // FsckVolume has every server of a volume, strays aside, list the live blobs of its copy and read each, at the rate of its
@@ -61,11 +62,16 @@ type fsck struct {
 // differ the servers are asked for that blob once more. What is wrong with a copy is in the result; the error is that of
 // ctx.
 func (c *Client) FsckVolume(ctx context.Context, v *Volume) (VolumeFsck, error) {
+	return c.FsckVolumeFunc(ctx, v, func(FsckProblem) {})
+}
+
+// FsckVolumeFunc is FsckVolume, and also calls found for every problem, however many there are. The problems of one blob follow each other.
+func (c *Client) FsckVolumeFunc(ctx context.Context, v *Volume, found func(FsckProblem)) (VolumeFsck, error) {
 	within, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer cancel()
-	f := fsck{c: c, result: VolumeFsck{ID: v.ID, Copies: []FsckedCopy{}}}
+	f := fsck{c: c, found: found, result: VolumeFsck{ID: v.ID, Copies: []FsckedCopy{}}}
 	for i := range v.Copies {
 		if !v.Copies[i].Stray {
 			f.result.Copies = append(f.result.Copies, FsckedCopy{Server: v.Copies[i].Server})
@@ -127,6 +133,7 @@ func (f *fsck) step(ctx context.Context) bool {
 }
 
 func (f *fsck) complain(fid, server, reason string) {
+	f.found(FsckProblem{fid, server, reason})
 	if f.result.Count++; len(f.result.Problems) < maxProblems {
 		f.result.Problems = append(f.result.Problems, FsckProblem{fid, server, reason})
 	}

@@ -97,7 +97,7 @@ func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 			_, err = fmt.Fprintln(e.Err, event.Failure)
 		} else if event.Dangling != nil {
 			names++
-			unnamed = slices.DeleteFunc(unnamed, func(fid string) bool { return isSameBlob(fid, event.Dangling.FID) })
+			unnamed = slices.DeleteFunc(unnamed, func(fid string) bool { return withoutCookie(fid) == withoutCookie(event.Dangling.FID) })
 			_, err = fmt.Fprintln(e.Out, danglingText(event.Dangling))
 		}
 		return err

@@ -55,11 +55,10 @@ func lostIn(read *client.VolumeFsck) (fids []string) {
 	return fids
 }
 
-// isSameBlob ignores the cookies, because the damage may be in the cookie.
-func isSameBlob(a, b string) bool {
-	first, err := blob.ParseFileID(a)
-	second, _ := blob.ParseFileID(b)
-	return err == nil && first.Volume == second.Volume && first.Key == second.Key
+// withoutCookie identifies a blob although the damage may be in its cookie. A malformed id gives the zero value.
+func withoutCookie(fid string) blob.FileID {
+	parsed, _ := blob.ParseFileID(fid)
+	return blob.FileID{Volume: parsed.Volume, Key: parsed.Key}
 }
 
 func giveUpDamaged(ctx context.Context, e *Env, v *client.Volume) error {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"weed/client"
 	"weed/client/filer"
@@ -27,8 +28,9 @@ type storeCheck struct {
 	output
 	deep bool
 
-	bar    progressBar
-	report storeReport
+	bar       progressBar
+	reporting sync.Mutex // guards report while volumes are read
+	report    storeReport
 
 	knownDamage map[uint32]bool // by volume
 	rereadBytes uint64
@@ -47,7 +49,7 @@ const (
 	verdictOK         = "ok"
 )
 
-// storeReport is what check prints. Each list has at most maxListedFinds entries.
+// storeReport is what check prints. Each list has at most maxListedFinds entries, but the text names all that is lost.
 type storeReport struct {
 	Verdict   string               `json:"verdict"`
 	Deep      bool                 `json:"deep"`
@@ -56,16 +58,19 @@ type storeReport struct {
 	LostCount int64                `json:"lostCount"`
 	Lost      []filer.DanglingFile `json:"lost,omitempty"`
 	// LostVolumes have no copy that is up, or too few shards. LostBlobs can be read from no copy of their volume.
-	LostVolumes []uint32        `json:"lostVolumes,omitempty"`
-	LostBlobs   []string        `json:"lostBlobs,omitempty"`
-	Faults      []string        `json:"faults,omitempty"`
-	Unchecked   []string        `json:"unchecked,omitempty"`
-	Problems    []problemReport `json:"problems"` // as in status
-	LeakBytes   int64           `json:"leakBytes"`
+	LostVolumes   []uint32        `json:"lostVolumes,omitempty"`
+	LostBlobs     []string        `json:"lostBlobs,omitempty"`
+	LostBlobCount int64           `json:"lostBlobCount"`
+	Faults        []string        `json:"faults,omitempty"`
+	Unchecked     []string        `json:"unchecked,omitempty"`
+	Problems      []problemReport `json:"problems"` // as in status
+	LeakBytes     int64           `json:"leakBytes"`
 
 	problemWriter
-	damaged   bool // a scrub may repair some of the faults
-	mayBeBack bool // a copy that is missing may have some of LostBlobs
+	lostBlobs spool // all file ids
+	lostLines spool // all lost files and objects, and the lost blobs without a name
+	damaged   bool  // a scrub may repair some of the faults
+	mayBeBack bool  // a copy that is missing may have some of LostBlobs
 }
 
 func addFind[T any](list *[]T, find T) {
@@ -81,6 +86,8 @@ func (c *storeCheck) Run(ctx context.Context, e *Env) error {
 	}
 	r := &c.report
 	r.style = e.advice
+	defer r.lostBlobs.close()
+	defer r.lostLines.close()
 	if r.Deep = c.deep; s.overview == nil {
 		addFind(&r.Unchecked, "Nothing can be checked until the masters have a leader.")
 	} else if err := c.checkAll(ctx, e, &s); err != nil {
@@ -100,7 +107,12 @@ func (c *storeCheck) Run(ctx context.Context, e *Env) error {
 	if len(r.Unchecked) > 0 && r.Verdict == verdictDegraded { // which would promise that all data can be read
 		r.Verdict = verdictIncomplete
 	}
-	if err := c.print(e, r, r.write); err != nil || r.Verdict == verdictOK {
+	if c.json {
+		err = c.print(e, r, nil)
+	} else {
+		err = r.write(e.Out) // the text may be too long for the memory
+	}
+	if err != nil || r.Verdict == verdictOK {
 		return err
 	}
 	return problems.Verdict(problems.Error)
@@ -117,7 +129,7 @@ func (c *storeCheck) checkAll(ctx context.Context, e *Env, s *survey) error {
 	}
 	c.report.Volumes = len(volumes)
 	c.findKnownDamage(ctx, e, s)
-	if err := c.checkVolumes(ctx, e, volumes); err != nil {
+	if err := c.checkVolumes(ctx, e, s, volumes); err != nil {
 		return err
 	}
 	c.checkNames(ctx, e, s)
@@ -133,101 +145,6 @@ func isLost(v *client.Volume) bool { return copiesOf(v) == 0 || lacksShards(v) }
 
 func lacksShards(v *client.Volume) bool {
 	return len(v.Shards()) > 0 && v.Erasure.Margin < 0 && v.Erasure.MissingShards() > v.Erasure.Parity()
-}
-
-func (c *storeCheck) checkVolumes(ctx context.Context, e *Env, volumes []client.Volume) error {
-	r := &c.report
-	var done, total uint64
-	for i := range volumes {
-		total += volumes[i].DiskBytes()
-	}
-	for i := range volumes {
-		v := &volumes[i]
-		if lacks := lacksOf(v); isLost(v) {
-			addFind(&r.LostVolumes, v.ID)
-		} else if len(lacks) > 0 {
-			addFind(&r.Faults, fmt.Sprintf("Volume %d lacks %s.", v.ID, strings.Join(lacks, ", ")))
-		}
-		if copiesOf(v) > 0 && (c.deep || c.rereads(v)) {
-			c.bar.show("Reading all data", done, total)
-			if err := c.readVolume(ctx, e, v); err != nil {
-				return err
-			}
-		}
-		done += v.DiskBytes()
-	}
-	return nil
-}
-
-// readVolume is volume.fsck and volume.check for one volume.
-func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) error {
-	r := &c.report
-	read, err := e.Client.FsckVolume(ctx, v)
-	if err != nil {
-		return err
-	}
-	for _, at := range read.Copies {
-		if at.Error != "" {
-			addFind(&r.Unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
-		}
-	}
-	lost := lostIn(&read)
-	for _, fid := range lost {
-		addFind(&r.LostBlobs, fid)
-		r.mayBeBack = r.mayBeBack || len(lacksOf(v)) > 0
-	}
-	if read.Count > 0 {
-		r.damaged = r.damaged || read.Count > len(lost)*len(read.Copies) || len(v.Shards()) > 0
-		addFind(&r.Faults, fmt.Sprintf("Volume %d has %s, such as %s on %s.", v.ID, count(read.Count, "unreadable copy of a blob", "unreadable copies of blobs"),
-			read.Problems[0].FID, read.Problems[0].Server))
-	}
-	if read.Count > len(read.Problems) {
-		addFind(&r.Unchecked, fmt.Sprintf("Volume %d has so much damage that not all lost blobs are named.", v.ID))
-	}
-	if read.Good() {
-		c.noteHarmlessDamage(v)
-	}
-	if !read.Good() || copiesOf(v) < 2 {
-		return nil
-	}
-	compared, err := e.Client.CheckVolume(ctx, v)
-	if len(compared.Different) > 0 {
-		r.damaged = true
-		addFind(&r.Faults, fmt.Sprintf("The copies of volume %d differ.", v.ID))
-		// Only a scrub finds out which copy is wrong. Its server then repairs the damage, or reports it until it is gone.
-		for _, at := range compared.Copies {
-			if err := e.Client.PostJSON(ctx, at.Server, fmt.Sprint(wire.PathVolumeScrub, "?volumeId=", v.ID), struct{}{}, nil); err != nil {
-				addFind(&r.Unchecked, fmt.Sprintf("The scrub of volume %d on %s was not started: %v.", v.ID, at.Server, err))
-			}
-		}
-	} else if !compared.Identical {
-		addFind(&r.Unchecked, fmt.Sprintf("The copies of volume %d could not be compared.", v.ID))
-	}
-	return err
-}
-
-// maxNamedBlobs keeps the request for the names of damaged blobs within the 8 KiB that proxies allow for a URL.
-const maxNamedBlobs = 250
-
-// checkNames is fs.verify, if the store has files or objects.
-func (c *storeCheck) checkNames(ctx context.Context, e *Env, s *survey) {
-	r := &c.report
-	unreadable := strings.Join(r.LostBlobs[:min(len(r.LostBlobs), maxNamedBlobs)], " ")
-	result, err := verifyNames(ctx, e, s, unreadable, func(event *filer.VerifyEvent) error {
-		switch {
-		case event.Progress != nil:
-			c.bar.showVerify(event.Progress)
-		case event.Failure != "":
-			addFind(&r.Unchecked, problems.Sentence(event.Failure))
-		case event.Dangling != nil && !event.Dangling.Aside: // an administrator has moved the others to /lost+found
-			addFind(&r.Lost, *event.Dangling)
-		}
-		return nil
-	})
-	if err != nil {
-		addFind(&r.Unchecked, "The files and objects were not checked: "+explain(err).Error()+".")
-	}
-	r.Files, r.LostCount, r.LeakBytes = result.Files, max(result.Dangling, int64(len(r.Lost))), result.LeakBytes
 }
 
 // verifyNames has the filer compare its files and objects with the volumes. A store of blobs alone has nothing to compare.
@@ -263,7 +180,7 @@ func (c *storeCheck) checkMirrors(ctx context.Context, e *Env) {
 	}
 }
 
-func (r *storeReport) write(w io.Writer) {
+func (r *storeReport) write(w io.Writer) error {
 	for i := range r.Problems {
 		if p := &r.Problems[i]; p.Command == r.style.Command("weed check") || r.Deep && p.Kind == problems.DiskDamaged { // this is that check
 			p.Command = ""
@@ -275,27 +192,15 @@ func (r *storeReport) write(w io.Writer) {
 	for _, line := range slices.Concat(firstLines(r.Faults), firstLines(r.Unchecked)) {
 		fmt.Fprintln(w, line)
 	}
-	for i := range r.Lost {
-		fmt.Fprintln(w, "Lost:", danglingText(&r.Lost[i]))
-	}
-	if more := r.LostCount - int64(len(r.Lost)); more > 0 {
-		fmt.Fprintf(w, "And %d more. To list all: %s\n", more, r.style.Command("weed shell -c fs.verify"))
-	}
-	for _, fid := range r.LostBlobs {
-		if !slices.ContainsFunc(r.Lost, func(d filer.DanglingFile) bool { return isSameBlob(d.FID, fid) }) {
-			fmt.Fprintln(w, "Lost: the blob", fid)
-		}
-	}
-	if len(r.LostBlobs) > maxNamedBlobs {
-		fmt.Fprintf(w, "Only the first %d damaged blobs were looked up by name. A later check names the next ones when these are repaired.\n", maxNamedBlobs)
-	}
+	listErr := r.lostLines.each(func(line string) { fmt.Fprintln(w, "Lost:", line) })
 	if r.damaged {
 		fmt.Fprintln(w, "To repair damage from the other copies:", r.style.Command("weed shell -c 'volume.check -scrub'"))
 	}
 	if r.LeakBytes > 0 {
 		fmt.Fprintf(w, "No file or object uses %s. To free that space: %s\n", size(uint64(r.LeakBytes)), r.style.Command("weed shell -c 'fs.verify -fix'"))
 	}
-	fmt.Fprintln(w, r.verdictText())
+	_, err := fmt.Fprintln(w, r.verdictText())
+	return errors.Join(listErr, err)
 }
 
 func (r *storeReport) verdictText() string {

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 
 	"weed/client"
@@ -43,7 +44,7 @@ type VerifyOptions struct {
 	// MoveDangling moves files that miss chunks aside, below /lost+found. It goes with Fix.
 	MoveDangling bool
 	// Unreadable has file ids of damaged blobs, with spaces between them. The files that use these blobs are reported as dangling. It does
-	// not go with Fix, and filers before 0.5.0 ignore it.
+	// not go with Fix, and filers before 0.5.0 ignore it. It takes up to 100,000 ids, and a filer of 0.5.0 refuses more than about 250.
 	Unreadable string
 }
 
@@ -62,10 +63,7 @@ func (c *Client) Verify(ctx context.Context, opts VerifyOptions, event func(*Ver
 	if opts.MoveDangling {
 		q.Set("moveDangling", "true")
 	}
-	if opts.Unreadable != "" {
-		q.Set("unreadable", opts.Unreadable)
-	}
-	answer, err := c.send(ctx, request{method: http.MethodPost, path: wire.PathFilerVerify, query: q})
+	answer, err := c.sendVerify(ctx, q, opts.Unreadable)
 	if err != nil {
 		return VerifyResult{}, err
 	}
@@ -90,4 +88,25 @@ func (c *Client) Verify(ctx context.Context, opts VerifyOptions, event func(*Ver
 			}
 		}
 	}
+}
+
+// maxUnreadableInURL keeps a request within the 8 KiB that proxies allow for a URL.
+const maxUnreadableInURL = 7500
+
+func (c *Client) sendVerify(ctx context.Context, q url.Values, unreadable string) (*http.Response, error) {
+	r := request{method: http.MethodPost, path: wire.PathFilerVerify, query: q}
+	if len(unreadable) <= maxUnreadableInURL {
+		if unreadable != "" {
+			q.Set("unreadable", unreadable)
+		}
+		return c.send(ctx, r)
+	}
+	q.Set("unreadable", wire.UnreadableInBody)
+	r.body, r.size = strings.NewReader(unreadable), int64(len(unreadable))
+	answer, err := c.send(ctx, r)
+	if !needsKey(err) {
+		return answer, err
+	}
+	r.body = strings.NewReader(unreadable)
+	return c.send(ctx, r)
 }

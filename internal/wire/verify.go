@@ -4,6 +4,13 @@ package wire
 // lines of VerifyEvent as it goes on, the last of which has a Result. An answer that ends without one was broken off.
 const PathFilerVerify = "/.weed/verify"
 
+const (
+	// UnreadableInBody as the value of unreadable says that the body has the file ids. Filers of 0.5.0 respond with 400.
+	UnreadableInBody = "body"
+	// MaxUnreadable bounds the file ids in that body.
+	MaxUnreadable = 100_000
+)
+
 // VerifyEvent is one line of the answer; one of its fields is set.
 type VerifyEvent struct {
 	Progress *VerifyProgress `json:"progress,omitempty"`

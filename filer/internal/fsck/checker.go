@@ -1,7 +1,10 @@
 package fsck
 
 import (
+	"bufio"
 	"context"
+	"fmt"
+	"io"
 	"log/slog"
 	"sync"
 	"time"
@@ -36,20 +39,49 @@ type Options struct {
 	Fix   bool          // delete leaks
 	Move  bool          // move files with missing chunks to /lost+found
 	Most  int64         // leaks that the caller has agreed to delete; a small share needs no agreement
-	// Unreadable has the blobs that the caller has found damaged in every copy. Their files are reported, although the volumes list the blobs.
-	// The ids have no cookies.
-	Unreadable map[blob.FileID]bool
 }
 
-// Begin starts a run. The caller must call Execute on the result. Errors: ErrRunning.
-func (c *Checker) Begin(opts Options) (*Run, error) {
+// Begin starts a run. The caller must call Execute on the result. unreadable has the file ids of blobs that the caller has found damaged in
+// every copy, with spaces between them. Their files are reported, although the volumes list the blobs. Errors: ErrRunning, tree.ErrParameter.
+func (c *Checker) Begin(opts Options, unreadable io.Reader) (*Run, error) {
 	if !c.running.TryLock() {
 		return nil, ErrRunning
 	}
-	v := &Run{checker: c, opts: opts, began: time.Now(), volumes: make(map[blob.VolumeID]*volumeState),
+	fids, err := readUnreadable(unreadable) // under the lock, so that only one such list is in memory
+	if err == nil && len(fids) > 0 && opts.Fix {
+		err = fmt.Errorf("%w unreadable: it does not go with a fix", tree.ErrParameter) // nothing is changed on the caller's word alone
+	}
+	if err != nil {
+		c.running.Unlock()
+		return nil, err
+	}
+	v := &Run{checker: c, opts: opts, unreadable: fids, began: time.Now(), volumes: make(map[blob.VolumeID]*volumeState),
 		dangling: make(map[store.Path]danglingFile), candidates: make(map[blob.VolumeID][]needle)}
 	v.phase.Store("check")
 	return v, nil
+}
+
+// readUnreadable returns file ids without their cookies.
+func readUnreadable(from io.Reader) (map[blob.FileID]bool, error) {
+	const maxIDBytes = 64
+	fids, rest := make(map[blob.FileID]bool), &io.LimitedReader{R: from, N: wire.MaxUnreadable * maxIDBytes}
+	words := bufio.NewScanner(rest)
+	for words.Split(bufio.ScanWords); words.Scan(); {
+		fid, err := blob.ParseFileID(words.Text())
+		if err != nil {
+			return nil, fmt.Errorf("%w unreadable %.40q: give file ids with spaces between them", tree.ErrParameter, words.Text())
+		}
+		if fids[blob.FileID{Volume: fid.Volume, Key: fid.Key}] = true; len(fids) > wire.MaxUnreadable {
+			break
+		}
+	}
+	switch {
+	case words.Err() != nil:
+		return nil, fmt.Errorf("%w unreadable: the file ids can't be read: %v", tree.ErrParameter, words.Err())
+	case len(fids) > wire.MaxUnreadable || rest.N == 0:
+		return nil, fmt.Errorf("%w unreadable: give at most %d file ids", tree.ErrParameter, wire.MaxUnreadable)
+	}
+	return fids, nil
 }
 
 // Execute passes findings and progress to emit, and then the result. The run fails if ctx ends. If life has ended, too, Execute reports that the

@@ -46,6 +46,7 @@ type Run struct {
 	result  wire.VerifyResult // used only by the goroutine that calls run
 	marks   *chunks.Marks
 
+	unreadable map[blob.FileID]bool // see Begin
 	volumes    map[blob.VolumeID]*volumeState
 	candidates map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
 	found      int                        // number of candidates

@@ -111,7 +111,7 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 
 // isUnreadable ignores the cookie, because the damage may be in the cookie.
 func (v *Run) isUnreadable(fid blob.FileID) bool {
-	return v.opts.Unreadable[blob.FileID{Volume: fid.Volume, Key: fid.Key}]
+	return v.unreadable[blob.FileID{Volume: fid.Volume, Key: fid.Key}]
 }
 
 // flush asks the volume servers for the chunks of the suspects, and reports the files with missing chunks.

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -16,7 +17,6 @@ import (
 	"weed/filer/internal/rules"
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
-	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
@@ -87,9 +87,13 @@ func (a adminRoutes) serveVerify(r *call) {
 	if err == nil {
 		err = a.rights.requireAdminIfBuckets(r) // the output names objects, and a fix deletes chunks
 	}
+	var unreadable io.Reader = strings.NewReader(r.query.Get("unreadable"))
+	if err == nil && r.query.Get("unreadable") == wire.UnreadableInBody {
+		err, unreadable = r.wantsBody(), r.body()
+	}
 	var v *fsck.Run
 	if err == nil {
-		v, err = a.Checker.Begin(opts)
+		v, err = a.Checker.Begin(opts, unreadable)
 	}
 	if err != nil {
 		a.fail(r, err)
@@ -118,14 +122,6 @@ func parseVerify(q url.Values) (fsck.Options, error) {
 	}
 	if v.Move && !v.Fix {
 		return v, fmt.Errorf("%w moveDangling: it needs fix=true", tree.ErrParameter)
-	}
-	v.Unreadable = make(map[blob.FileID]bool)
-	for text := range strings.FieldsSeq(q.Get("unreadable")) {
-		fid, err := blob.ParseFileID(text)
-		if err != nil || v.Fix { // nothing is changed on the caller's word alone
-			return v, fmt.Errorf("%w unreadable %.40q: give file ids with spaces between them, and no fix", tree.ErrParameter, text)
-		}
-		v.Unreadable[blob.FileID{Volume: fid.Volume, Key: fid.Key}] = true
 	}
 	return v, nil
 }
