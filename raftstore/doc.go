@@ -80,6 +80,7 @@
 //   - The log is a series of files (package seglog), and the term and the vote are in a file with a checksum. Damage is found: see Damage.
 //   - The machine's own file is the snapshot (checkpoint.go). The leader sends it on a channel of its own (transfer.go).
 //   - A server may bring a state along. It then founds the cluster alone, when all peers have said that they have none.
+//   - The leader gives one member at a time a turn for work that slows that member down (turn.go).
 //   - Every member joins without a vote, and votes when it has caught up, whether that makes the number even or odd.
 //
 // # Invariants
