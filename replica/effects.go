@@ -72,7 +72,12 @@ func (v *Volume) Do(e *replication.Effect) (err error) {
 	case replication.EffectReset:
 		err = v.reset(storage.Origin(e.Origin))
 	case replication.EffectCommit:
+		before := v.ReadOnly()
 		v.publish(e.Offset)
+		// A copy that follows can't refuse puts. So the masters must learn at once that the copy or its disk has become full.
+		if m := v.Member(); m != nil && v.ReadOnly()&^before != 0 && m.set.cfg.Changed != nil {
+			m.set.cfg.Changed(m.id)
+		}
 	}
 	return err // EffectReady needs nothing: operations that wait are looked at again after each message
 }

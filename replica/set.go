@@ -177,8 +177,21 @@ func (s *Set) Create(id blob.VolumeID, collection string, placement blob.Placeme
 
 // CreateCopy is storage.Store.CreateCopy.
 func (s *Set) CreateCopy(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
+	return s.create(id, func() (*storage.Volume, error) {
+		return s.Store.CreateCopy(id, collection, placement, ttl, revision, bytes)
+	})
+}
+
+// CreateInReserve is storage.Store.CreateInReserve.
+func (s *Set) CreateInReserve(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
+	return s.create(id, func() (*storage.Volume, error) {
+		return s.Store.CreateInReserve(id, collection, placement, ttl, revision, bytes)
+	})
+}
+
+func (s *Set) create(id blob.VolumeID, create func() (*storage.Volume, error)) (*Volume, error) {
 	defer s.lock(id)()
-	made, err := s.Store.CreateCopy(id, collection, placement, ttl, revision, bytes)
+	made, err := create()
 	if err != nil {
 		return nil, err
 	}

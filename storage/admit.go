@@ -30,7 +30,7 @@ func (l *Log) admit(c *Change, end int64, noPuts error) error {
 	} else if err := l.admitAgainstDisk(c); err != nil {
 		return err
 	}
-	if end+c.rec.Length > MaxVolumeSizeBytes {
+	if end+c.rec.Length > MaxVolumeSizeBytes || !c.Delete && l.v.readOnly.overflows(end) {
 		return fmt.Errorf("volume %d: %w", l.v.id, ErrFull)
 	}
 	return nil

@@ -115,6 +115,19 @@ func (c *causes) inGrace(now time.Time) bool {
 	return at != 0 && since >= 0 && since < int64(fullGrace)
 }
 
+// overshootShare is the inverse of the part by which a volume may exceed its share of the disk, for the fids that are on their way.
+const overshootShare = 8
+
+// overflows reports whether a log of this length takes no put even in its grace. A small disk gets many volumes' worth of blobs in
+// two seconds, and its reserve would then hold no copy of this volume.
+func (c *causes) overflows(length int64) bool {
+	if c.disk == nil {
+		return false
+	}
+	share := c.disk.fullBytes.Load()
+	return share > 0 && length-c.shardedBytes.Load() >= share+share/overshootShare
+}
+
 // set adds or removes a cause and tells whether that changed anything.
 func (c *causes) set(cause ReadOnlyCause, on bool) bool {
 	if on {
@@ -128,6 +141,8 @@ func (c ReadOnlyCause) deny() error {
 	switch c {
 	case 0:
 		return nil
+	case CauseNoSpace | CauseFull:
+		return fmt.Errorf("%w: %w, and the volume is full", ErrReadOnly, ErrNoSpace)
 	case CauseNoSpace:
 		return fmt.Errorf("%w: %w", ErrReadOnly, ErrNoSpace)
 	case CauseFull:

@@ -138,6 +138,25 @@ func (s *Store) reserveSlot(bytes uint64, tried []int) (dir int, disk *reservedF
 	return dir, disk, nil
 }
 
+// borrowSlot is reserveSlot among the disks that have so many bytes in their reserves. Slots that follow from the space don't count there.
+// It returns refusal if there is no such disk.
+func (s *Store) borrowSlot(bytes uint64, tried []int, refusal error) (dir int, disk *reservedFS, err error) {
+	s.choosing.Lock()
+	defer s.choosing.Unlock()
+	for i, status := range s.measure() {
+		d := s.dirs[i]
+		hasSlot := d.MaxVolumes == 0 || status.Volumes+d.arriving < d.MaxVolumes
+		if writable := d.writable(); writable != nil && DirectoryUse(d.use.Load()) == UseAll && hasSlot && status.CopyBytes >= bytes && !slices.Contains(tried, i) {
+			dir, disk, bytes = i, writable, status.CopyBytes
+		}
+	}
+	if disk == nil {
+		return 0, nil, refusal
+	}
+	s.dirs[dir].arriving++
+	return dir, disk, nil
+}
+
 // arrive ends the reservation of a slot. It gives the slot to v, unless v is nil.
 func (s *Store) arrive(v *Volume, dir int) {
 	s.choosing.Lock()

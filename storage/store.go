@@ -181,6 +181,15 @@ func (s *Store) Create(id blob.VolumeID, collection string, placement blob.Place
 // CreateCopy is Create for a volume that is to get the log of another copy, which was compacted so often and has so many
 // bytes.
 func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
+	return s.create(id, collection, Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}, bytes, false)
+}
+
+// CreateInReserve is CreateCopy for a repair, which may use the space that a disk keeps for compactions.
+func (s *Store) CreateInReserve(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
+	return s.create(id, collection, Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}, bytes, true)
+}
+
+func (s *Store) create(id blob.VolumeID, collection string, super Superblock, bytes uint64, inReserve bool) (*Volume, error) {
 	if err := blob.CheckCollection(collection); err != nil {
 		return nil, err
 	}
@@ -196,11 +205,13 @@ func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.P
 			return nil, fmt.Errorf("volume %d: %w", id, err)
 		}
 	}
-	super := Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}
 	var tried []int
 	var failed error
 	for { // a disk may have failed since it was probed, and the next disk may work
 		i, fsys, err := s.reserveSlot(bytes, tried)
+		if err != nil && inReserve {
+			i, fsys, err = s.borrowSlot(bytes, tried, err)
+		}
 		if err != nil {
 			return nil, cmp.Or(failed, err)
 		}

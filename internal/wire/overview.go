@@ -90,8 +90,20 @@ type Overview struct {
 	DataShards   int `json:"dataShards,omitempty"`
 	ParityShards int `json:"parityShards,omitempty"`
 
+	// Space is nil while the leader waits for reports. Masters up to 0.5.0 report none.
+	Space *Space `json:"space,omitempty"`
+
 	// Survival is nil unless a volume server names its machine.
 	Survival *Survival `json:"survival,omitempty"`
+}
+
+// Space is how much more data a store takes, after the work that is due.
+type Space struct {
+	UsableBytes uint64 `json:"usableBytes"`
+	// BalancedBytes is UsableBytes after data has moved to the disks that have space.
+	BalancedBytes uint64 `json:"balancedBytes"`
+	// LossStopsWrites says that the repair of a failed disk would take all the space that is left.
+	LossStopsWrites bool `json:"lossStopsWrites,omitempty"`
 }
 
 // Survival counts volumes by the losses that they survive. Only copies and shards count that are present and in sync now.

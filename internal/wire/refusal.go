@@ -9,6 +9,7 @@ type Refusal string
 // The kinds of refusal. Their values are released, and must not change.
 const (
 	RefusedNoVolume   Refusal = "no-free-volumes" // the masters have no writable volume, and can't create one
+	RefusedVolumeFull Refusal = "volume-full"     // a put has to go to another volume
 	RefusedSlowDown   Refusal = "slow-down"       // an assign has to wait until erasure coding has freed space
 	RefusedShardsLost Refusal = "shards-lost"     // too few shards of a blob can be read
 	RefusedNoEntry    Refusal = "no-entry"        // a filer has no file, directory or object at the path

@@ -378,6 +378,8 @@ type CreateVolume struct {
 	Revision uint16 `json:"revision,omitempty"`
 	// Bytes is how long such a copy is to become: the server puts it where there is room, or refuses.
 	Bytes uint64 `json:"bytes,omitempty"`
+	// Reserve lets such a copy use the space that a disk keeps for vacuums. Releases up to 0.5.0 ignore it.
+	Reserve bool `json:"reserve,omitempty"`
 }
 
 // VacuumVolume orders a compaction of a log, unless its revision is another one already. With Follow it orders the one

@@ -71,7 +71,7 @@ func (k *Keeper) Survey(o CompactOptions) (storage.Origin, error) {
 	x := compaction{Keeper: k, options: o}
 	err := x.run(func() error {
 		k.surveyed.Store(nil)
-		inPlace, err := x.checkInPlace()
+		inPlace, err := x.chooseWay()
 		if !inPlace && err == nil {
 			return x.copyLive()
 		}
@@ -119,11 +119,6 @@ func (x *compaction) run(work func() error) error {
 	if err := x.exclusive(x.begin); err != nil || x.origin == x.from.Origin {
 		return err
 	}
-	if x.noRoom != nil {
-		if err := x.checkHoles(); err != nil {
-			return err
-		}
-	}
 	// Whatever has failed in a log that was cut meanwhile says nothing about damage.
 	if err := work(); err == nil || x.from.Stale() == nil || errors.Is(err, storage.ErrHalfSwapped) {
 		return err
@@ -170,8 +165,16 @@ func (x *compaction) target(committed int64) (storage.Origin, error) {
 	return *f, f.Check(x.from.Super.Length())
 }
 
+// chooseWay is checkInPlace that also fails if a copy is needed, and can't fit. A compaction in place needs no space.
+func (x *compaction) chooseWay() (inPlace bool, err error) {
+	if inPlace, err = x.checkInPlace(); !inPlace && err == nil && x.noRoom != nil {
+		err = x.checkHoles()
+	}
+	return inPlace, err
+}
+
 func (x *compaction) compact() (err error) {
-	if inPlace, err := x.checkInPlace(); err != nil {
+	if inPlace, err := x.chooseWay(); err != nil {
 		return err
 	} else if inPlace {
 		return x.exclusive(x.raiseFloor)

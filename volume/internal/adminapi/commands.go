@@ -66,7 +66,11 @@ func (s *handler) create(order wire.CreateVolume) error {
 	if order.ID == 0 {
 		return fmt.Errorf("%w: a volume's id is at least 1", core.ErrParameter)
 	}
-	v, err := s.node.Store.CreateCopy(blob.VolumeID(order.ID), order.Collection, placement, ttl, order.Revision, order.Bytes)
+	create := s.node.Store.CreateCopy
+	if order.Reserve {
+		create = s.node.Store.CreateInReserve
+	}
+	v, err := create(blob.VolumeID(order.ID), order.Collection, placement, ttl, order.Revision, order.Bytes)
 	if err == nil {
 		err = s.group(v, order.Config)
 	}
