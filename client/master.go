@@ -35,6 +35,10 @@ type Assignment struct {
 	URL       string `json:"url"` // host:port of the volume server to write to
 	PublicURL string `json:"publicUrl"`
 	Count     int    `json:"count"` // fids that were assigned
+	// MostBytes is how much the caller should store with several fids before it asks for new ones, or 0 for no limit. The disks are small, or nearly full.
+	MostBytes int64 `json:"mostBytes,omitempty"`
+	// BytesPerSecond is how fast the caller should write while erasure coding frees space, or 0 for no limit.
+	BytesPerSecond int64 `json:"bytesPerSecond,omitempty"`
 }
 
 // At returns the i-th of the assigned fids, 0 <= i < Count.

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
 	"sync"
 	"time"
 
@@ -87,10 +88,12 @@ type claim struct {
 	// Guarded by claims.mu.
 	next    int // the first fid that was not given out
 	pending int // slots that are not settled
-	closed  bool
-	spare   *claim // created in advance, to replace this claim
-	touched time.Time
-	lastRun uint64 // the last run that has gone to its volume
+	// leftBytes is how much the masters still allow for its fids.
+	leftBytes int64
+	closed    bool
+	spare     *claim // created in advance, to replace this claim
+	touched   time.Time
+	lastRun   uint64 // the last run that has gone to its volume
 }
 
 // claims hands out fids. It keeps at most one open claim for each placement.
@@ -103,6 +106,7 @@ type claims struct {
 	stripes  uint32
 	cleaner  *cleaner
 	now      func() time.Time
+	pace     pace
 
 	mu    sync.Mutex
 	open  map[Placement]*claim
@@ -124,8 +128,8 @@ func NewID() string {
 	return hex.EncodeToString(b[:])
 }
 
-// take returns a fid that is durably claimed. If possible, the fid is not on the volume avoid.
-func (c *claims) take(ctx context.Context, at Placement, avoid blob.VolumeID) (slot, error) {
+// take returns a fid for so many bytes, which is durably claimed. If possible, the fid is not on the volume avoid.
+func (c *claims) take(ctx context.Context, at Placement, bytes int, avoid blob.VolumeID) (slot, error) {
 	for {
 		c.mu.Lock()
 		if open := c.open[at]; open != nil && open.first.Volume != avoid {
@@ -134,7 +138,7 @@ func (c *claims) take(ctx context.Context, at Placement, avoid blob.VolumeID) (s
 			open.next++
 			open.pending++
 			open.touched = c.now()
-			if open.next == open.count {
+			if open.leftBytes -= int64(bytes); open.next == open.count || open.leftBytes <= 0 {
 				c.closeLocked(open)
 			} else if open.next == open.count-open.count/4 {
 				c.fillLocked(at, avoid) // create the next claim before an upload has to wait for it
@@ -220,7 +224,9 @@ func (c *claims) make(ctx context.Context, at Placement, avoid blob.VolumeID) (*
 			break
 		}
 	}
-	n := &claim{id: NewID(), first: first, host: a.URL, count: min(max(a.Count, 1), count), key: at, touched: c.now()}
+	n := &claim{id: NewID(), first: first, host: a.URL, count: min(max(a.Count, 1), count), key: at, touched: c.now(),
+		leftBytes: cmp.Or(max(a.MostBytes, 0), math.MaxInt64)}
+	c.pace.set(a.BytesPerSecond)
 	err := c.store.AddClaim(ctx, store.Claim{ID: n.id, Owner: c.owner, FID: first.String(), Count: n.count,
 		Until: c.now().Add(c.lifetime)})
 	if err != nil {

@@ -10,9 +10,13 @@ import (
 	"weed/filer/internal/buffers"
 	"weed/internal/blob"
 	"weed/internal/task/outage"
+	"weed/internal/wire"
 )
 
 var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks go to others", Over: "a volume server accepts chunks again"}
+
+// mostFilled is how many full volumes a chunk may meet before they count as failures.
+const mostFilled = 16
 
 // A payload is the bytes of one chunk.
 type payload struct {
@@ -48,8 +52,11 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 	at.InlineBytes = 0 // it must not be part of the claim's key
 	var avoid blob.VolumeID
 	var last error
-	for attempt := range uploadAttempts {
-		taken, err := s.claims.take(ctx, at, avoid)
+	if err := s.claims.pace.wait(ctx, len(data)); err != nil {
+		return codec.Chunk{}, slot{}, err
+	}
+	for attempt, filled := 0, 0; attempt < uploadAttempts; {
+		taken, err := s.claims.take(ctx, at, len(data), avoid)
 		if err != nil {
 			if last != nil && ctx.Err() == nil {
 				err = fmt.Errorf("%w (after: %w)", err, last)
@@ -86,6 +93,12 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 		}
 		s.claims.giveUp(taken.claim)
 		avoid, last = taken.fid.Volume, err
+		// On small disks, several volumes fill at once. That is no fault, and the masters say when no space is left.
+		if (errors.Is(err, client.ErrNoSpace) || client.RefusalOf(err) == wire.RefusedVolumeFull) && filled < mostFilled {
+			filled++
+		} else {
+			attempt++
+		}
 	}
 	return codec.Chunk{}, slot{}, last
 }

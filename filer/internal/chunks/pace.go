@@ -1,0 +1,41 @@
+package chunks
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/internal/task/pause"
+)
+
+// longestPace bounds the wait of one chunk. It is well below the timeouts of S3 clients.
+const longestPace = 5 * time.Second
+
+// pace slows uploads to the rate that the masters name while erasure coding frees space. Without it, clients would take the last space
+// at once, and then fail for as long as an encoding takes.
+type pace struct {
+	bytesPerSecond atomic.Int64 // from the latest assign; 0 for no limit
+
+	mu   sync.Mutex
+	free time.Time // when the bytes that were admitted have had their time
+}
+
+func (p *pace) set(bytesPerSecond int64) { p.bytesPerSecond.Store(bytesPerSecond) }
+
+// wait returns when so many bytes may be uploaded.
+func (p *pace) wait(ctx context.Context, bytes int) error {
+	rate := p.bytesPerSecond.Load()
+	if rate <= 0 {
+		return nil
+	}
+	p.mu.Lock()
+	now := time.Now()
+	wait := min(max(p.free.Sub(now), 0), longestPace)
+	p.free = now.Add(wait + time.Duration(bytes)*time.Second/time.Duration(rate))
+	p.mu.Unlock()
+	if wait > 0 && !pause.For(ctx, wait) {
+		return ctx.Err()
+	}
+	return nil
+}
