@@ -224,10 +224,12 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, m.node.Client.Close()) }()
 	// A repair gives orders to thousands of servers, few to each: their connections must not stay.
-	if m.node.Orders, err = client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers()}); err != nil {
+	orders, err := client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers()})
+	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, m.node.Orders.Close()) }()
+	m.node.Orders = orders
+	defer func() { err = errors.Join(err, orders.Close()) }()
 
 	m.node.Store, err = raftstore.Open(raftstore.Config{
 		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,

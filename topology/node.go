@@ -59,12 +59,13 @@ type node struct {
 	draining bool // nothing new is put here
 	codes    bool // it can hold shards and coded copies
 	shunned  bool // no volume is made here for now
+	skipped  bool // by the ReserveWithout that holds the lock
 	disks    []wire.Disk
 }
 
 // free returns the slots that a new volume may take; it is placed on nothing that is only assumed.
 func (n *node) free() int {
-	if !n.heard || n.draining || n.shunned {
+	if !n.heard || n.draining || n.shunned || n.skipped {
 		return 0
 	}
 	return max(0, n.max-len(n.volumes)-len(n.strays)-n.blocked-n.reserved)

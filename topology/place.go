@@ -55,8 +55,23 @@ type Reservation struct {
 // growth. It returns at least one reservation, maybe fewer than count, or one of ErrNoFreeSlots,
 // ErrCannotPlace, ErrUnknown….
 func (t *Tree) Reserve(key LayoutKey, pref Preference, count int) ([]*Reservation, error) {
+	return t.ReserveWithout(nil, key, pref, count)
+}
+
+// ReserveWithout is Reserve on all servers but those with some names.
+func (t *Tree) ReserveWithout(servers []string, key LayoutKey, pref Preference, count int) ([]*Reservation, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	skip := func(on bool) {
+		for _, name := range servers {
+			if n := t.nodes[name]; n != nil {
+				n.skipped = on
+				t.recount(n)
+			}
+		}
+	}
+	skip(true)
+	defer skip(false)
 	if err := t.checkPreference(pref); err != nil {
 		return nil, err
 	}

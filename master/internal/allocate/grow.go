@@ -108,7 +108,7 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 	if pref.IsZero() && count == 0 { // first, so that every disk is either among the choices or welcomed
 		defer al.recent.note(key, al.term.Now())()
 	}
-	plans, err := al.term.Tree.Reserve(key, pref, count)
+	plans, err := al.reserve(key, pref, count)
 	if err != nil {
 		return 0, err
 	}
@@ -146,6 +146,24 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 		return 0, fmt.Errorf("%w: %w", node.ErrOrder, failed)
 	}
 	return made, nil
+}
+
+// reserve chooses the servers of new volumes. It skips the servers on which a volume may not have the space to become full, unless only
+// those are left. An operator who names a number gets all slots.
+func (al *Controller) reserve(key topology.LayoutKey, pref topology.Preference, count int) ([]*topology.Reservation, error) {
+	var tight []string
+	claims := al.term.Ledger.Sum()
+	al.term.Tree.WalkServers(func(s topology.ServerStatus) {
+		if s.Free > 0 && al.term.RoomOf(s.Disks).With(claims[s.Name]).Tight() {
+			tight = append(tight, s.Name)
+		}
+	})
+	if len(tight) > 0 && count == 0 {
+		if plans, err := al.term.Tree.ReserveWithout(tight, key, pref, count); err == nil {
+			return plans, nil
+		}
+	}
+	return al.term.Tree.Reserve(key, pref, count)
 }
 
 // createRecords creates the records of planned volumes in the state Creating, and claims these volumes.

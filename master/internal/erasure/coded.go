@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/cluster/space"
 	"weed/internal/disk/iosched"
 	"weed/internal/wire"
 	"weed/master/state"
@@ -77,6 +78,8 @@ func (c *coded) plainSource() *member {
 
 // tend keeps a code whole and in use, or replaces it.
 func (c *coded) tend() {
+	policy, _ := c.policyOf(c.volume)
+	c.frees = policy.Mode != state.Copies
 	if c.all(func(m *member) bool { return m.reported && m.Code == 0 && !m.in(c.code) }) {
 		// A member that has left the generation refuses a late order to use the code. But a member that is missing, or is
 		// being seeded, may still read from the shards.
@@ -212,7 +215,7 @@ func (c *coded) build(number int) {
 		return
 	}
 	order := c.order(wire.StepBuild, c.code)
-	order.Number, order.Partial = number, c.conditions[number] == lost && c.lacksBlocks()
+	order.Number, order.Partial, order.Reserve = number, c.conditions[number] == lost && c.lacksBlocks(), !moving
 	switch {
 	case moving:
 	case c.margin <= 0:
@@ -230,7 +233,8 @@ func (c *coded) build(number int) {
 	if spare >= 0 && !moving {
 		order.Holders[number] = string(others[spare].on)
 	}
-	s := step{action: send, server: to.name, order: order, doing: fmt.Sprintf("rebuilding shard %d on %s", number, to.address)}
+	s := step{action: send, server: to.name, order: order, doing: fmt.Sprintf("rebuilding shard %d on %s", number, to.address),
+		claims: space.Claims{string(to.name): {Takes: int64(c.shardBytes(c.code))}}}
 	if moving {
 		s.doing = fmt.Sprintf("moving shard %d to %s", number, to.address)
 	}

@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"weed/internal/blob"
@@ -37,7 +36,7 @@ const (
 
 // Controller encodes, repairs, vacuums and decodes volumes.
 type Controller struct {
-	freesUntil   atomic.Int64 // see FreesSpace; in Unix nanoseconds
+	Freeing      Freeing
 	term         *term.Term
 	recovery     *recovery.Controller
 	repair       *repair.Controller
@@ -60,6 +59,11 @@ type Controller struct {
 	expanded map[blob.VolumeID]struct{}   // volumes that have had shards, and have plain copies again
 	unfit    map[string]time.Time         // reasons that were logged, and when they were last met
 	joined   map[state.ServerID]time.Time // when servers that name a machine were first seen
+	// freed says that a turn or some space has become free since the last round.
+	freed bool
+	// crampedSince is zero unless volumes wait for space, and no encoding runs.
+	crampedSince time.Time
+	balancer     balancer
 }
 
 // work is what the controller keeps for a volume that is not at rest.
@@ -89,6 +93,7 @@ func New(t *term.Term, rc *recovery.Controller, rp *repair.Controller, vc *vacuu
 			c.joined[s.ID] = time.Time{} // before this term
 		}
 	}
+	c.Freeing.now, c.balancer = t.Now, balancer{c: c, moving: map[blob.VolumeID]struct{}{}}
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })
 	return c
 }
@@ -103,10 +108,18 @@ func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	}
 	c.inventory.hear(state.ServerID(hb.URL), hb.Shards)
 	var ids []blob.VolumeID
+	policy, _ := c.term.ErasurePolicy()
+	// On a disk that is nearly full, an encoding can't wait for the sweep.
+	hurries := policy.Encodes() && c.term.RoomOf(hb.Disks).Tight()
+	stopped := false
 	for i := range hb.Volumes {
-		if v, ok := c.term.Machine.Volume(blob.VolumeID(hb.Volumes[i].ID)); ok && (v.Erasure != nil || hb.Volumes[i].Code != 0) {
-			ids = append(ids, v.ID)
+		info := &hb.Volumes[i]
+		if v, ok := c.term.Machine.Volume(blob.VolumeID(info.ID)); ok && (v.Erasure != nil || info.Code != 0 || hurries) {
+			ids, stopped = append(ids, v.ID), stopped || hurries && info.ReadOnly && info.Code == 0
 		}
+	}
+	if stopped {
+		c.Freeing.unjudged.Store(true)
 	}
 	if len(ids) > 0 {
 		c.touch(ids...)
@@ -131,6 +144,7 @@ func (c *Controller) blind() bool {
 // round decides on the volumes that need attention, and starts their next steps. The volumes with the least margin come first.
 func (c *Controller) round(pulse bool) {
 	t := c.term
+	defer c.noteJudged()
 	if policy, _ := t.ErasurePolicy(); c.blind() || !policy.Encodes() && !t.Machine.HasErasure() && c.inventory.isEmpty() && c.isIdle() {
 		return
 	}
@@ -151,14 +165,14 @@ func (c *Controller) round(pulse bool) {
 		f := c.gather(servers, id)
 		o := decide(f)
 		c.noteBacklog(f, &o)
-		if len(o.steps) > 0 || o.queued {
+		if len(o.steps) > 0 {
 			// Volumes that are under way come before new volumes, so that few volumes are half done.
 			one := candidate{id: id, margin: o.margin, rank: firstIf(f.volume.Coding().Sealed, false)}
 			if o.missing == 0 {
 				one.margin = math.MaxInt
 			}
-			if f.tight { // the largest volume frees the most space
-				one.gain = f.liveBytes()
+			if f.tight { // the volume that frees the most space comes first
+				one.gain = f.gainBytes()
 			}
 			candidates = append(candidates, one)
 		}
@@ -172,10 +186,18 @@ func (c *Controller) round(pulse bool) {
 	})
 	for _, one := range candidates[:min(len(candidates), maxWaiting)] {
 		if c.running < max(maxRunning, servers.disks) {
-			c.advance(c.gather(servers, one.id)) // the steps before may have taken the last turn
+			c.advance(c.gather(servers, one.id)) // the steps before may have taken the last turn, or the space
 		}
 	}
-	c.noteFreeing(servers)
+	c.noteSpace(servers)
+	c.balancer.plan(servers)
+}
+
+// noteJudged ends a round. Heartbeats that have come meanwhile need the next round.
+func (c *Controller) noteJudged() {
+	if len(c.due) == 0 {
+		c.Freeing.unjudged.Store(false)
+	}
 }
 
 func (c *Controller) isIdle() bool {
@@ -194,15 +216,20 @@ func (c *Controller) examinees(servers *cluster, pulse bool) []blob.VolumeID {
 		ids[v.ID] = struct{}{}
 		return true
 	}
-	for id := range c.volumes {
-		ids[id] = struct{}{}
+	// A full store has many volumes that only wait, and each heartbeat causes a round.
+	freed := c.freed
+	c.freed = false
+	for id, w := range c.volumes {
+		if waits := w.outlook.queued || w.outlook.unfit || w.outlook.noSpace; pulse || freed || !waits || w.outlook.missing > 0 {
+			ids[id] = struct{}{}
+		}
 	}
 	view := c.term.Machine.View()
 	if c.view == nil {
 		view.Erasures()(add)
 	} else {
 		for before, after := range view.ChangesSince(c.view) {
-			if v := cmp.Or(after, before); v.Erasure != nil || len(c.inventory.of(v.ID)) > 0 || c.backlog[v.ID].encode > 0 {
+			if v := cmp.Or(after, before); c.concerns(v) {
 				add(v)
 			}
 		}
@@ -225,12 +252,24 @@ func (c *Controller) examinees(servers *cluster, pulse bool) []blob.VolumeID {
 				c.cursor = v.ID
 				break
 			}
-			if policy, _ := servers.policyOf(v); policy.Encodes() || v.Erasure != nil || len(c.inventory.of(v.ID)) > 0 || c.backlog[v.ID].encode > 0 {
+			if policy, _ := servers.policyOf(v); policy.Encodes() || c.concerns(v) {
 				add(v)
 			}
 		}
 	}
 	return slices.Sorted(maps.Keys(ids))
+}
+
+// noteFreed asks for a round that also examines the volumes that only wait. It needs c.mu.
+func (c *Controller) noteFreed() {
+	c.freed = true
+	async.Kick(c.due)
+}
+
+// concerns reports whether erasure coding has anything of a volume. It needs c.mu.
+func (c *Controller) concerns(v *state.Volume) bool {
+	_, waits := c.backlog[v.ID]
+	return waits || v.Erasure != nil || len(c.inventory.of(v.ID)) > 0
 }
 
 // keep notes the outlook of a volume, and forgets a volume that is at rest. A volume that only waits is kept if there is room.
@@ -243,8 +282,9 @@ func (c *Controller) keep(f *facts, o *outlook, room bool) {
 	plain := f.first(func(m *member) bool { return m.reported && m.Code == 0 }) != nil
 	if record.Code.Scheme.Data != 0 && plain && policy.Mode != state.Copies {
 		c.expanded[f.id] = struct{}{}
-	} else {
+	} else if _, was := c.expanded[f.id]; was {
 		delete(c.expanded, f.id)
+		c.noteFreed()
 	}
 	if o.unfit {
 		if len(c.unfit) > maxWaiting {

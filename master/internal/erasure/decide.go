@@ -34,6 +34,7 @@ func decide(f *facts) outlook {
 	case d.record.Code.ID != 0:
 		newCoded(d).tend()
 	case draft != nil:
+		d.frees = true
 		d.continueDraft(draft)
 	default:
 		d.deleteUnrecorded()
@@ -128,7 +129,7 @@ func (d *decision) adopt(m *member) {
 // compact adds a compaction of all copies, if it is the volume's turn.
 func (d *decision) compact(doing string) {
 	if d.hasTurn() {
-		d.add(step{action: compact, turn: true, doing: doing})
+		d.add(step{action: compact, turn: true, claims: d.copyClaims(), doing: doing})
 	}
 }
 

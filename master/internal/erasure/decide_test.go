@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -23,14 +24,14 @@ func factsOf(places, replication, policy string) *facts {
 	for i, at := range strings.Fields(places) {
 		name, how := state.ServerID(fmt.Sprint("s", i)), at[2:]
 		s := &server{name: name, address: string(name), dataCenter: at[:1], rack: at[1:2], presence: ready, codes: how != "o", draining: how == "d",
-			freeSlot: true, spareBytes: 1 << 30, copyBytes: 1 << 30}
+			freeSlot: true, room: space.Room{Spare: 1 << 32, Work: 1 << 32, Volume: 1 << 30}}
 		switch how {
 		case "a":
 			s.presence = away
 		case "g":
 			s.presence = gone
 		case "f":
-			s.spareBytes = 1000
+			s.room.Spare, s.room.Work = 1000, 1000
 		}
 		f.servers, f.byName[name] = append(f.servers, s), s
 		if i < f.volume.Copies() {
@@ -119,7 +120,7 @@ func codedFacts() *facts {
 		m.Code, m.CompactFloor, m.CompactRevision, m.ShardedBytes, m.Holders = 9, code.Floor, 1, 1<<20, wire.HashHolders(names(code.Holders))
 	}
 	for n, on := range code.Holders {
-		f.shards = append(f.shards, shard{on, wire.Shard{ID: 7, Code: 9, Number: n, Data: 2, Parity: 1}})
+		f.shards = append(f.shards, shard{on, wire.Shard{ID: 7, Code: 9, Number: n, Data: 2, Parity: 1, Bytes: 1 << 19}})
 	}
 	return f
 }
@@ -137,11 +138,11 @@ func TestStepsOfACodedVolume(t *testing.T) {
 			}
 		}
 	}
-	full := func(garbage, free uint64) func(*facts) {
+	full := func(garbage uint64, free int64) func(*facts) {
 		return func(f *facts) {
 			f.members[0].DeletedByteCount, f.members[1].DeletedByteCount, f.alone = garbage, garbage, true
 			for _, s := range f.servers {
-				s.spareBytes, s.shortBytes, s.copyBytes = 0, 1<<16, free
+				s.room.Spare, s.room.Work = -1<<16, free
 			}
 		}
 	}
@@ -160,6 +161,12 @@ func TestStepsOfACodedVolume(t *testing.T) {
 			full(1<<20/5, 1<<19)(f)
 			f.members[0].Code, f.members[1].Code = 0, 0
 		}, "replacing the copy on s0 by the shards"},
+		"a member has no reserve": {func(f *facts) { full(1<<20/5, 1<<20)(f); f.servers[0].room.Work = 0 },
+			"moving its index from s0 to a disk with space for a vacuum"},
+		"the store takes nothing": {func(f *facts) { full(1<<20/100, 1<<20)(f); f.refusing = true }, "vacuuming it"},
+		"a holder is drained, and no other server is left": {func(f *facts) {
+			f.servers[2].draining, f.servers[3].presence = true, gone
+		}, ""},
 		"nearly empty":           {func(f *facts) { f.members[0].LogLength, f.members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
 		"a holder is away":       {lose(away), ""},
 		"a list is unknown":      {lose(unknown), ""},

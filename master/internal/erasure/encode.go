@@ -31,7 +31,8 @@ func (d *decision) encode() {
 	case !wanted || empty || !d.due():
 		return
 	}
-	if d.waits = d.obstacle(); d.waits != "" || !d.hasTurn() {
+	d.waits = d.obstacle()
+	if d.frees = d.waits == ""; !d.frees || !d.hasTurn() {
 		return
 	}
 	code, ok := d.fit()
@@ -43,22 +44,30 @@ func (d *decision) encode() {
 		d.writeCode(d.record.Code, "sealing it for the scheme "+code.Scheme.String())
 		d.steps[len(d.steps)-1].turn = true
 	case primary.CompactFloor == 0 || !d.alike() || dirty && !d.memory.compacted:
-		d.add(step{action: compact, turn: true, keepBytes: d.harmlessGarbage(), doing: "compacting it before the encoding"})
+		s := step{action: compact, turn: true, keepBytes: d.harmlessGarbage(), doing: "compacting it before the encoding"}
+		if int64(primary.DeletedByteCount) > s.keepBytes {
+			s.claims = d.copyClaims()
+		}
+		d.add(s)
 	default:
 		code.ID, code.Floor, code.Revision = d.newCode, primary.CompactFloor, primary.CompactRevision
-		if last := d.record.Code.Scheme; d.depleted || last.Data != 0 && last != code.Scheme {
+		if last := d.record.Code.Scheme; d.depleted || last.Data != 0 && last != code.Scheme || last.Data == 0 && d.isCramped(code.Scheme) {
 			code.ID-- // see provisional
 		}
 		// The primary has surveyed the log, and so plans without reading it again. After a failure another member gets its chance.
 		source := d.members[len(d.memory.avoid)%len(d.members)].name
 		d.add(step{action: send, server: source, order: d.encodingOrder(wire.StepPlan, &code), turn: true, doing: "planning the shards of " + code.Scheme.String(),
-			begins: &draft{code: code, source: source, revision: d.record.Revision}})
+			claims: d.shardClaims(&code), begins: &draft{code: code, source: source, revision: d.record.Revision}})
 	}
 }
 
 // harmlessGarbage returns how much garbage may go into the shards. To drop it, each copy would be read and written once more, which
-// costs more than the encoding itself. The garbage must stay well below the threshold, or a vacuum would follow at once.
+// costs more than the encoding itself. The garbage must stay well below the threshold, or a vacuum would follow at once. But without
+// the space for a compacted copy, all garbage stays: the encoding frees the space for that vacuum.
 func (f *facts) harmlessGarbage() int64 {
+	if f.lacksCopy() != nil {
+		return int64(f.sizeBytes())
+	}
 	if f.memory.rewrites {
 		return 0
 	}
@@ -92,7 +101,8 @@ func (d *decision) fit() (state.Code, bool) {
 		}
 	}
 	if err != nil {
-		d.waits, d.unfit = err.Error(), !errors.Is(err, errNotReady)
+		d.waits, d.unfit, d.cramped = err.Error(), !mayFit(err), errors.Is(err, errSpaceTaken)
+		d.queued = d.cramped
 	}
 	return code, err == nil
 }
@@ -111,7 +121,9 @@ func (d *decision) unseal(empty bool) {
 }
 
 func (f *facts) full() bool {
-	return f.first(func(m *member) bool { return m.SizeBytes >= f.sizeLimitBytes || m.Causes() == wire.ReadOnlyFull }) != nil
+	return f.first(func(m *member) bool {
+		return m.SizeBytes >= f.sizeLimitBytes || m.Causes()&^wire.ReadOnlyNoSpace == wire.ReadOnlyFull
+	}) != nil
 }
 
 // due reports whether a volume is sealed, full or quiet, or whether an operator or a lack of space wants it encoded now.
@@ -179,7 +191,7 @@ func (d *decision) continueDraft(draft *draft) {
 			doing: "checking the shards by a trial rebuild"})
 	default:
 		order := d.encodingOrder(wire.StepBuild, code)
-		order.Fed, order.Source = true, string(draft.source)
-		d.add(step{action: send, order: order, doing: "building the shards of " + code.Scheme.String()})
+		order.Fed, order.Source, order.Reserve = true, string(draft.source), true // place has judged the space
+		d.add(step{action: send, order: order, claims: d.shardClaims(code), doing: "building the shards of " + code.Scheme.String()})
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/cluster/space"
 	"weed/master/state"
 )
 
@@ -44,11 +45,26 @@ func TestGarbageIsKeptUntilACompactionFails(t *testing.T) {
 	}
 }
 
-func TestTurnsFollowTheDisksAndTheirSpace(t *testing.T) {
-	for spare, want := range map[uint64]int{1000: 5, 150: 3, 0: 2} {
-		c := cluster{disks: 8, sizeLimitBytes: 100, servers: []*server{{presence: ready, spareBytes: spare}}}
-		if got := c.mostTurns(); got != want {
-			t.Errorf("with %d spare bytes: %d turns, want %d", spare, got, want)
-		}
+func TestGarbageIsKeptWithoutSpaceForACopy(t *testing.T) {
+	f := factsOf("a1 a1 a1", "001", "auto")
+	f.volume.Erasure, f.servers[0].room = &state.Erasure{Sealed: true}, space.Room{Spare: -1, Work: 600 << 10, Volume: 1 << 20}
+	f.members[0].DeletedByteCount, f.members[1].DeletedByteCount = 1<<18, 1<<18
+	if steps := decide(f).steps; len(steps) != 1 || steps[0].keepBytes != 1<<20 || steps[0].claims != nil {
+		t.Errorf("%+v", steps)
+	}
+}
+
+// A narrower scheme would take more space for ever, so a volume first waits for the space that other volumes have reserved.
+func TestEncodingWaitsForReservedSpace(t *testing.T) {
+	f := factsOf("a1 a1 a1 a1", "001", "auto")
+	var ledger space.Ledger
+	ledger.Set(space.Coding, f.id+1, space.Claims{"s3": {Takes: f.servers[3].room.Work}})
+	f.others = ledger.Beside(f.id)
+	if o := decide(f); len(o.steps) > 0 || !o.cramped || o.unfit {
+		t.Errorf("%+v", o)
+	}
+	f.impatient = true
+	if code, err := f.choose(); err != nil || code.Scheme.String() != "2+1" || !f.isCramped(code.Scheme) {
+		t.Errorf("%s, %v", code.Scheme, err)
 	}
 }

@@ -1,10 +1,13 @@
 package erasure
 
 import (
+	"cmp"
 	"slices"
+	"sync"
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
@@ -31,10 +34,8 @@ type server struct {
 	outdated         bool // it lacks wire.Shards.Feeds
 	draining         bool
 	freeSlot         bool
-	spareBytes       uint64 // on its emptiest disk
-	copyBytes        uint64 // the same, with the reserve for vacuums
-	shortBytes       uint64 // what one of its disks must free before the server takes blobs again; 0 while it does
-	diskBytes        uint64 // the size of its largest disk; 0 if that is not known
+	room             space.Room  // without the claims of jobs: see facts.room
+	disks            []wire.Disk // as it has last reported them
 }
 
 // cluster is all servers and settings, as they are in one round.
@@ -48,9 +49,15 @@ type cluster struct {
 	growing  bool
 	// depleted says that a server or a disk is missing, and has not been drained. A scheme that fits now may be worse than the cluster allows.
 	depleted bool
-	// promises says that the cluster is to survive losses, and wide allows widestScheme. tight is isTight: encodings then get half of
-	// each busy disk, instead of an eighth.
-	promises, wide, tight bool
+	// promises says that the cluster is to survive losses, and wide allows widestScheme.
+	promises, wide bool
+	// tight says that the space for new copies is nearly used up. Encodings then get half of each busy disk, instead of an eighth.
+	// refusing says that none is left.
+	tight, refusing bool
+	intake          int64        // the bytes of new blobs that fit as copies
+	volumeBytes     int64        // the mean size at which a volume is full
+	claims          space.Claims // of all jobs, when the round began
+	surpluses       sync.Map     // see surplus
 
 	now              time.Time
 	flag             state.Policy
@@ -65,7 +72,7 @@ func (c *cluster) server(name state.ServerID) *server {
 	if s := c.byName[name]; s != nil {
 		return s
 	}
-	return &server{name: name, address: string(name), dataCenter: string(name)}
+	return &server{name: name, address: string(name), dataCenter: string(name), room: space.Room{Volume: int64(c.sizeLimitBytes)}}
 }
 
 // policyOf returns the policy in force for a volume. recorded is false if it comes from the flag, which may differ between masters.
@@ -118,7 +125,10 @@ type facts struct {
 	shards  []shard       // on servers that are up
 	copying bool          // a replication job is open
 	memory  memory
+	others  space.Others // what the jobs of other volumes have reserved
 
+	// impatient says that volumes have waited for space although no encoding runs that could free some.
+	impatient bool
 	turn      bool   // another volume may be compacted or encoded now
 	mayExpand bool   // few enough volumes wait as copies for their next encoding
 	alone     bool   // no other volume waits so
@@ -159,8 +169,29 @@ func (f *facts) alike() bool {
 
 func (f *facts) isMember(name state.ServerID) bool { return slices.Contains(f.volume.Members, name) }
 
-// shardBytes estimates the size of a shard after a compaction.
-func (f *facts) shardBytes(s state.Scheme) uint64 { return f.liveBytes() / uint64(s.Data) }
+// shardBytes returns the size of a shard of the recorded code.
+func (f *facts) shardBytes(code *state.Code) uint64 {
+	sharded := uint64(0)
+	for i := range f.members {
+		sharded = max(sharded, f.members[i].ShardedBytes)
+	}
+	return cmp.Or(sharded, f.sizeBytes()) / uint64(code.Scheme.Data)
+}
+
+// nextShardBytes returns the most that a shard of the next code takes. A plain copy may be encoded with its garbage.
+func (f *facts) nextShardBytes(s state.Scheme) int64 {
+	if f.volume.Coding().Code.ID != 0 {
+		return int64(f.liveBytes()) / int64(s.Data)
+	}
+	return int64(f.sizeBytes()) / int64(s.Data)
+}
+
+func (f *facts) sizeBytes() (most uint64) {
+	for i := range f.members {
+		most = max(most, f.members[i].SizeBytes)
+	}
+	return most
+}
 
 func (f *facts) liveBytes() (most uint64) {
 	for i := range f.members {
@@ -184,9 +215,6 @@ func (f *facts) nearlyEmpty() bool {
 	}
 	live := f.liveBytes()
 	return f.all(func(m *member) bool {
-		return m.reported && live <= f.fullBytes(f.server(m.name))/shareOfFullSize && live <= m.LogLength/shareOfWritten
+		return m.reported && int64(live) <= f.server(m.name).room.Volume/shareOfFullSize && live <= m.LogLength/shareOfWritten
 	})
 }
-
-// volumesPerDisk is how many full volumes a disk holds at least, unless the operator has chosen its slots.
-const volumesPerDisk = 16

@@ -3,12 +3,10 @@ package erasure
 import (
 	"cmp"
 	"maps"
-	"math"
 	"math/rand/v2"
 	"slices"
 
 	"weed/internal/blob"
-	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/repair"
 	"weed/master/state"
@@ -27,7 +25,7 @@ func (c *Controller) survey() *cluster {
 	for s := range view.Servers() {
 		if node.HasReported(s) {
 			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, machine: s.Machine, codes: true, freeSlot: true,
-				spareBytes: math.MaxUint64, copyBytes: math.MaxUint64}
+				room: t.RoomOf(nil)}
 		}
 	}
 	for _, s := range c.last.servers {
@@ -46,8 +44,7 @@ func (c *Controller) survey() *cluster {
 			return
 		}
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
-			machine: s.Machine, freeSlot: s.Free > 0, spareBytes: math.MaxUint64, copyBytes: math.MaxUint64}
-		at.takeDisks(s.Disks)
+			machine: s.Machine, freeSlot: s.Free > 0, room: t.RoomOf(s.Disks), disks: s.Disks}
 		at.outdated = c.inventory.isOutdated(at.name)
 		now.disks += repair.WorkingDisks(s.Disks)
 		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0
@@ -72,69 +69,50 @@ func (c *Controller) survey() *cluster {
 	}
 	now.depleted = now.depleted || t.Tree.AnyAbsent() || c.disksMissing()
 	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
-	now.tight, now.turns = now.isTight(), now.mostTurns()
+	now.claims, now.turns = t.Ledger.Sum(), now.mostTurns()
+	now.measureIntake(t.DefaultPlacement().Copies())
 	return now
-}
-
-// takeDisks notes the space of a server. Each figure is that of its best disk.
-func (s *server) takeDisks(disks []wire.Disk) {
-	if len(disks) == 0 {
-		return
-	}
-	s.spareBytes, s.copyBytes = 0, 0
-	usable := 0
-	for _, d := range disks {
-		s.spareBytes, s.diskBytes = max(s.spareBytes, d.SpareBytes), max(s.diskBytes, d.TotalBytes)
-		if d.IsBroken() || d.Use != "" {
-			continue
-		}
-		if usable++; usable == 1 || d.ShortBytes < s.shortBytes {
-			s.shortBytes = d.ShortBytes
-		}
-		s.copyBytes = max(s.copyBytes, d.CopyBytes)
-	}
 }
 
 // mostExpanded returns how many volumes may wait as copies for their next encoding.
 func (c *cluster) mostExpanded() int { return max(fewestTurns, c.disks/disksPerExpanded) }
 
 // mostTurns returns how many volumes are compacted or encoded at a time. The source's disk does half of the work of an encoding, so
-// two volumes keep about three disks busy. But no space is booked for the shards, so each disk must have space for those of all turns.
-func (c *cluster) mostTurns() int {
-	most := uint64(c.disks * 2 / 3)
-	for _, s := range c.servers {
-		if s.presence >= unknown && !s.draining {
-			most = min(most, s.spareBytes/max(c.fullBytes(s)/2, 1)) // no scheme has fewer than two data shards
-		}
-	}
-	return max(c.mostExpanded(), int(most))
-}
+// two volumes keep about three disks busy.
+func (c *cluster) mostTurns() int { return max(c.mostExpanded(), c.disks*2/3) }
 
 // gather returns the facts of a volume. It needs c.mu.
 func (c *Controller) gather(servers *cluster, id blob.VolumeID) *facts {
 	f := &facts{cluster: servers, id: id, copying: c.repair.IsCopying(id), newCode: rand.Uint64() | 3}
 	f.turn, f.mayExpand = len(c.turns) < servers.turns, len(c.expanded) < servers.mostExpanded()
-	f.alone = len(c.expanded) == 0
+	f.alone, f.others = len(c.expanded) == 0, c.term.Ledger.Beside(id)
+	f.impatient = !c.crampedSince.IsZero() && servers.now.Sub(c.crampedSince) >= patiencePulses*c.term.Cfg.Pulse
 	if w := c.volumes[id]; w != nil {
 		f.memory = w.memory
 	}
 	// The record is read before the reports. Reports of a later epoch then count as not in sync.
 	var known bool
-	if f.volume, known = c.term.Machine.Volume(id); known {
-		for _, name := range f.volume.Members {
-			m := member{name: name}
-			m.VolumeInfo, m.reported = c.term.Tree.Report(id, string(name))
-			f.members = append(f.members, m)
-		}
-	} else {
+	if f.volume, known = c.term.Machine.Volume(id); !known {
 		f.removed = c.term.Machine.View().Removed(id)
 	}
-	for _, s := range c.inventory.of(id) {
-		if at := servers.server(s.on); at.presence >= unknown && at.codes {
+	c.gatherPieces(f)
+	return f
+}
+
+// gatherPieces adds the reports of the members and the listed shards to the facts.
+func (c *Controller) gatherPieces(f *facts) {
+	if f.volume != nil {
+		for _, name := range f.volume.Members {
+			m := member{name: name}
+			m.VolumeInfo, m.reported = c.term.Tree.Report(f.id, string(name))
+			f.members = append(f.members, m)
+		}
+	}
+	for _, s := range c.inventory.of(f.id) {
+		if at := f.server(s.on); at.presence >= unknown && at.codes {
 			f.shards = append(f.shards, s)
 		}
 	}
-	return f
 }
 
 // inspect returns the facts of a volume for a question.

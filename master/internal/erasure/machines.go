@@ -85,3 +85,18 @@ func (c *cluster) machinesSuffice(p blob.Placement, main place, servers []state.
 	}
 	return copies > int(p.Servers)
 }
+
+// machinesMayHold is a quick test that some servers are on enough machines for a scheme. It is false only if no placement exists.
+func (f *facts) machinesMayHold(scheme state.Scheme, servers []*server) bool {
+	losses := f.machines.Survived(f.volume.Asked())
+	if losses == 0 {
+		return true
+	}
+	places, held := 0, map[machine]int{}
+	for _, s := range servers {
+		if held[s.machineOf()]++; held[s.machineOf()] <= scheme.Parity-(losses-1) {
+			places++
+		}
+	}
+	return places >= scheme.Shards()
+}

@@ -14,6 +14,14 @@ import (
 // errNotReady says that a scheme fits, but that one of its servers is briefly down. A weaker scheme is not chosen for that reason.
 var errNotReady = errors.New("a volume server that it needs is down, or has not listed its shards yet")
 
+// errSpaceTaken says that a scheme fits in the end, but that other volumes have to be encoded first.
+var errSpaceTaken = errors.New("other volumes have to free the space for its shards first")
+
+// mayFit reports whether a scheme fits, or fits after a wait.
+func mayFit(err error) bool {
+	return err == nil || errors.Is(err, errNotReady) || errors.Is(err, errSpaceTaken)
+}
+
 // usualSchemes are those that auto tries first, in this order.
 var usualSchemes = []state.Scheme{{Data: 6, Parity: 2}, {Data: 4, Parity: 2}, {Data: 3, Parity: 1}, {Data: 2, Parity: 1}}
 
@@ -46,12 +54,20 @@ func (f *facts) choose() (state.Code, error) {
 	var why error // of the named scheme, or of the scheme with the fewest shards
 	fewest := 0
 	for _, scheme := range schemes {
-		holders, err := f.place(scheme)
-		if err == nil || errors.Is(err, errNotReady) {
+		holders, err := f.place(scheme, false)
+		if !mayFit(err) && f.isExpanded() && scheme == f.volume.Coding().Code.Scheme {
+			holders, err = f.place(scheme, true)
+		}
+		if mayFit(err) {
 			return state.Code{Scheme: scheme, Holders: holders}, err
 		}
 		if why == nil || policy.Mode != state.Named && scheme.Shards() < fewest {
 			why, fewest = err, scheme.Shards()
+		}
+	}
+	for i := 0; i < len(schemes) && f.isExpanded(); i++ { // any code takes less space than the copies
+		if holders, err := f.place(schemes[i], true); mayFit(err) {
+			return state.Code{Scheme: schemes[i], Holders: holders}, err
 		}
 	}
 	if policy.Mode != state.Named {
@@ -60,7 +76,7 @@ func (f *facts) choose() (state.Code, error) {
 	return state.Code{}, why
 }
 
-// provisional reports whether a code was chosen while a server or a disk was missing. Such a code has an even id. So the mark needs no new
+// provisional reports whether a code was chosen while a server, a disk or space was missing. Such a code has an even id. So the mark needs no new
 // kind of record, and masters that have lost their records find it again.
 func provisional(code *state.Code) bool { return code.ID%2 == 0 }
 
@@ -71,39 +87,61 @@ func (f *facts) betterScheme(code *state.Code) (better state.Scheme, ok bool) {
 	}
 	schemes := f.autoSchemesFor(f.volume.Asked())
 	for _, scheme := range schemes[:max(slices.Index(schemes, code.Scheme), 0)] {
-		if _, err := f.place(scheme); err == nil || errors.Is(err, errNotReady) {
+		if _, err := f.place(scheme, false); mayFit(err) {
 			return scheme, true
 		}
 	}
 	return better, false
 }
 
-// mayUseReserve reports whether a server may build a shard of a new code in the space that its disk keeps for vacuums. That space comes
-// back: a member drops its plain copy, and the shards of the last code have just been deleted. Otherwise full disks could never be vacuumed.
-func (f *facts) mayUseReserve(name state.ServerID) bool {
-	return f.isMember(name) || f.volume.Coding().Code.Scheme.Data != 0 || f.lendsReserve(f.server(name))
-}
-
-// offersDraft is offers for a shard of a new code.
-func (f *facts) offersDraft(s *server, bytes uint64) bool {
-	return f.offers(s, bytes) || f.offers(s, 0) && f.mayUseReserve(s.name) && s.copyBytes >= bytes
-}
-
-// offers reports whether a server may get a shard of so many bytes, now or when it is back.
-func (f *facts) offers(s *server, bytes uint64) bool {
+// offers reports whether a server may get a shard, now or when it is back, if it has the space.
+func (f *facts) offers(s *server) bool {
 	// Without copies in other data centers, no read should have to cross to another data center.
 	near := f.volume.Asked().DataCenters > 0 || s.dataCenter == f.server(f.volume.Primary).dataCenter
-	return near && s.presence != gone && s.codes && !s.draining && s.spareBytes >= bytes
+	return near && s.presence != gone && s.codes && !s.draining
 }
 
-// place returns the holders for a scheme, or says why the scheme does not fit.
-func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
+// offered returns the servers that may get a shard, and have some property.
+func (f *facts) offered(has func(*server) bool) []*server {
+	return slices.DeleteFunc(slices.Clone(f.servers), func(s *server) bool { return !f.offers(s) || !has(s) })
+}
+
+// place returns the holders for a scheme, or says why the scheme does not fit. With borrows, shards may stay in the reserves of disks.
+func (f *facts) place(scheme state.Scheme, borrows bool) ([]state.ServerID, error) {
+	bytes := f.nextShardBytes(scheme)
+	now := f.offered(func(s *server) bool { return (borrows || f.keepsShard(s, bytes)) && f.buildsShard(s, bytes, borrows) })
+	holders, err := f.placeAmong(scheme, now)
+	if mayFit(err) || f.impatient {
+		return holders, err
+	}
+	// A narrower scheme would take more space for ever. So the volume waits if the space is only taken for a while.
+	if later := f.offered(func(s *server) bool { return f.mayKeepShard(s, bytes, borrows) }); len(later) > len(now) {
+		if _, laterErr := f.placeAmong(scheme, later); mayFit(laterErr) {
+			return nil, errSpaceTaken
+		}
+	}
+	return nil, err
+}
+
+// hasServersFor reports whether a scheme would fit if the disks had space.
+func (f *facts) hasServersFor(scheme state.Scheme) bool {
+	_, err := f.placeAmong(scheme, f.offered(func(*server) bool { return true }))
+	return mayFit(err)
+}
+
+// isCramped reports whether auto would choose an earlier scheme if the disks had space.
+func (f *facts) isCramped(scheme state.Scheme) bool {
+	schemes := f.autoSchemesFor(f.volume.Asked())
+	return slices.ContainsFunc(schemes[:max(slices.Index(schemes, scheme), 0)], f.hasServersFor)
+}
+
+// placeAmong is place among the servers that have space.
+func (f *facts) placeAmong(scheme state.Scheme, offered []*server) ([]state.ServerID, error) {
 	asked := f.volume.Asked()
 	if scheme.Parity < asked.Copies()-1 {
 		return nil, fmt.Errorf("the replication %s survives the loss of %d servers, and %s only of %d: choose a scheme with more parity shards",
 			asked, asked.Copies()-1, scheme, scheme.Parity)
 	}
-	offered := slices.DeleteFunc(slices.Clone(f.servers), func(s *server) bool { return !f.offersDraft(s, f.shardBytes(scheme)) })
 	if len(offered) < scheme.Shards() && f.machines != nil {
 		return nil, fmt.Errorf("%s needs %d disks, each with a volume server of its own, and %d can take a shard: add or replace disks, and check that "+
 			"they have free space and are not being drained", scheme, scheme.Shards(), len(offered))
@@ -123,8 +161,11 @@ func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
 	}
 	up := slices.DeleteFunc(slices.Clone(offered), func(s *server) bool { return s.presence == away })
 	for _, among := range [][]*server{up, offered} {
-		for _, membersFirst := range []bool{true, false} {
-			holders := f.spread(scheme, among, membersFirst)
+		if !f.machinesMayHold(scheme, among) {
+			continue
+		}
+		for _, prefers := range []preference{f.preferSurplus(scheme), noPreference} {
+			holders := f.spread(scheme, among, prefers)
 			if slices.ContainsFunc(holders, func(name state.ServerID) bool { return f.server(name).presence != ready }) {
 				return nil, errNotReady
 			} else if holders != nil {
@@ -141,9 +182,9 @@ func (f *facts) place(scheme state.Scheme) ([]state.ServerID, error) {
 
 // spread picks one holder after the other, and returns nil if that breaks the rule for machines, racks and data centers. Members get data shards,
 // so that they read those from their own disks.
-func (f *facts) spread(scheme state.Scheme, among []*server, membersFirst bool) (holders []state.ServerID) {
+func (f *facts) spread(scheme state.Scheme, among []*server, prefers preference) (holders []state.ServerID) {
 	for len(holders) < scheme.Shards() {
-		best := f.best(among, holders, membersFirst, func(s *server) bool {
+		best := f.best(among, holders, prefers, func(s *server) bool {
 			return !slices.Contains(holders, s.name) && f.excess(scheme, append(slices.Clone(holders), s.name)) == 0
 		})
 		if best == nil {
@@ -153,6 +194,29 @@ func (f *facts) spread(scheme state.Scheme, among []*server, membersFirst bool) 
 	}
 	slices.SortStableFunc(holders, func(a, b state.ServerID) int { return firstIf(f.isMember(a), f.isMember(b)) })
 	return holders
+}
+
+// A preference is higher for the servers that should rather get a shard.
+type preference func(*server) int
+
+func noPreference(*server) int { return 0 }
+
+func (f *facts) preferMembers(s *server) int {
+	if f.isMember(s.name) {
+		return 1
+	}
+	return 0
+}
+
+// preferSurplus prefers the servers whose space stays unused unless they get a shard of every volume, and then the members.
+func (f *facts) preferSurplus(scheme state.Scheme) preference {
+	surplus, margin := f.surplus(f.layoutOf(scheme, f.volume.Asked())), -f.nextShardBytes(scheme)
+	return func(s *server) int {
+		if of, counted := surplus[s.name]; counted {
+			return 2*of.Rank(margin) + f.preferMembers(s)
+		}
+		return f.preferMembers(s)
+	}
 }
 
 // firstIf orders true before false.
@@ -167,7 +231,7 @@ func firstIf(a, b bool) int {
 }
 
 // best returns the best server for one more shard beside some holders, among the servers that suit. It returns nil if none suits.
-func (f *facts) best(among []*server, holders []state.ServerID, membersFirst bool, suits func(*server) bool) (best *server) {
+func (f *facts) best(among []*server, holders []state.ServerID, prefers preference, suits func(*server) bool) (best *server) {
 	centers, racks := f.tally(holders)
 	var machines map[machine]int
 	if f.machines != nil {
@@ -176,11 +240,11 @@ func (f *facts) best(among []*server, holders []state.ServerID, membersFirst boo
 	for _, s := range among {
 		if (best == nil || cmp.Or(
 			firstIf(!slices.Contains(f.memory.avoid, s.name), !slices.Contains(f.memory.avoid, best.name)),
-			firstIf(membersFirst && f.isMember(s.name), membersFirst && f.isMember(best.name)),
+			cmp.Compare(prefers(best), prefers(s)),
 			cmp.Compare(centers[place{dataCenter: s.dataCenter}], centers[place{dataCenter: best.dataCenter}]),
 			cmp.Compare(racks[place{s.dataCenter, s.rack}], racks[place{best.dataCenter, best.rack}]),
 			cmp.Compare(machines[s.machineOf()], machines[best.machineOf()]),
-			cmp.Compare(best.spareBytes, s.spareBytes)) < 0) && suits(s) {
+			cmp.Compare(f.roomAfter(best).Final(), f.roomAfter(s).Final())) < 0) && suits(s) {
 			best = s
 		}
 	}
@@ -217,9 +281,12 @@ func (c *cluster) excessUnder(p blob.Placement, scheme state.Scheme, holders []s
 		}
 		return max(0, sum-scheme.Parity)
 	}
+	excess := max(0, p.Copies()-1-scheme.Parity) + c.machineExcess(p, scheme, holders)
+	if p.DataCenters+p.Racks == 0 { // the usual case, and each decision comes here many times
+		return excess
+	}
 	centers, racks := c.tally(holders)
-	return over(centers, p.DataCenters) + over(racks, p.DataCenters+p.Racks) + max(0, p.Copies()-1-scheme.Parity) +
-		c.machineExcess(p, scheme, holders)
+	return excess + over(centers, p.DataCenters) + over(racks, p.DataCenters+p.Racks)
 }
 
 // noWorse reports whether other holders keep the rule for machines, racks and data centers at least as well as the holders of a code.
@@ -236,11 +303,7 @@ func (f *facts) mayTake(code *state.Code, number int, s *server) bool {
 		return false
 	}
 	holders[number] = s.name
-	bytes := f.shardBytes(code.Scheme)
-	if slices.ContainsFunc(f.shards, func(there shard) bool { return there.on == s.name && there.Code == code.ID && !there.Damaged }) {
-		bytes = 0 // it has been built already
-	}
-	return f.offers(s, bytes) && f.noWorse(code, holders)
+	return f.offers(s) && f.takesShard(code, number, s) && f.noWorse(code, holders)
 }
 
 // movedTo returns the server to which an intact shard is to move, or nil. Either an operator wants it there, or too many shards are in
@@ -262,7 +325,7 @@ func (f *facts) movedTo(code *state.Code, number int) *server {
 			return f.server(s.on)
 		}
 	}
-	return f.best(f.servers, others, false, improves)
+	return f.best(f.servers, others, noPreference, improves)
 }
 
 // target returns the server on which a shard is to be built, nil if there is none.
@@ -272,9 +335,20 @@ func (f *facts) target(code *state.Code, number int) *server {
 		return to
 	}
 	whole := f.condition(code, number) == intact
-	if !whole && f.mayTake(code, number, holder) && !slices.Contains(f.memory.avoid, holder.name) {
-		return holder // the members need not learn a new holder
+	others, prefers := slices.Delete(slices.Clone(code.Holders), number, number+1), preference(noPreference)
+	if number < code.Scheme.Data {
+		prefers = f.preferMembers
 	}
-	others := slices.Delete(slices.Clone(code.Holders), number, number+1)
-	return f.best(f.servers, others, number < code.Scheme.Data, func(s *server) bool { return (!whole || s != holder) && f.mayTake(code, number, s) })
+	for _, inReserve := range []bool{false, true} { // a repair uses the reserve of a disk only if no other disk has space
+		suits := func(s *server) bool {
+			return (inReserve || f.room(s).Takes(int64(f.shardBytes(code)))) && f.mayTake(code, number, s)
+		}
+		if !whole && suits(holder) && !slices.Contains(f.memory.avoid, holder.name) {
+			return holder // the members need not learn a new holder
+		}
+		if to := f.best(f.servers, others, prefers, func(s *server) bool { return (!whole || s != holder) && suits(s) }); to != nil {
+			return to
+		}
+	}
+	return nil
 }

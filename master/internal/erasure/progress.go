@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/term"
 	"weed/master/state"
@@ -15,6 +16,7 @@ type backlog struct {
 	rebuild, encode uint64 // in bytes
 	kind            wire.WorkKind
 	stuck           string // why that work can't go on, and what helps
+	frees           bool   // it has claims of the kind space.Waiting
 }
 
 // backlogOf returns what a decision has left to do.
@@ -23,17 +25,17 @@ func backlogOf(f *facts, o *outlook) (b backlog) {
 	begins := slices.ContainsFunc(o.steps, func(s step) bool { return s.turn })
 	switch {
 	case code.ID != 0 && o.trouble != "":
-		b.kind, b.rebuild = wire.WorkRepair, uint64(o.missing)*f.shardBytes(code.Scheme)
+		b.kind, b.rebuild = wire.WorkRepair, uint64(o.missing)*f.shardBytes(&code)
 		if o.margin < 0 && len(o.steps) == 0 {
 			b.stuck = "too few of its shards are left: bring back the missing disks or servers"
 		} else if o.stuck {
 			b.stuck = o.noPlace
 		}
 	case code.ID != 0 && code.Scheme.Parity < f.volume.Asked().Copies()-1: // as after the store was set to survive more
-		if b.kind, b.encode = wire.WorkEncoding, f.liveBytes(); o.unfit || o.noSpace {
+		if b.kind, b.encode = wire.WorkEncoding, f.liveBytes(); o.unfit || o.noSpace && len(o.steps) == 0 {
 			b.stuck = "it needs more parity shards, but " + o.waits
 		}
-	case o.noPlace != "" && slices.ContainsFunc(code.Holders, func(name state.ServerID) bool { return f.server(name).draining }):
+	case o.noPlace != "" && len(o.steps) == 0 && !o.queued && slices.ContainsFunc(code.Holders, func(name state.ServerID) bool { return f.server(name).draining }):
 		b.kind, b.stuck = wire.WorkDrain, o.noPlace
 	case code.ID == 0 && (o.queued || begins || f.memory.draft != nil):
 		b.kind, b.encode = wire.WorkEncoding, f.liveBytes()
@@ -49,7 +51,15 @@ func (c *Controller) noteBacklog(f *facts, o *outlook) {
 	if w != nil && b.kind != "" && b.stuck == "" && slices.ContainsFunc(o.steps, keepsFailing) {
 		b.stuck = w.failure + ". Check that server and its disk"
 	}
-	if c.backlog[f.id] = b; b.rebuild+b.encode == 0 && b.stuck == "" {
+	var claims space.Claims
+	if o.frees {
+		claims = f.plainClaims()
+	}
+	c.term.Ledger.Set(space.Waiting, f.id, claims)
+	if b.frees = len(claims) > 0; b.frees != c.backlog[f.id].frees && f.tight && (!b.frees || f.volume.Coding().Code.ID == 0) {
+		c.noteFreed() // other volumes have that space now, or may count on it
+	}
+	if c.backlog[f.id] = b; b.rebuild+b.encode == 0 && b.stuck == "" && !b.frees {
 		delete(c.backlog, f.id)
 	}
 }
@@ -95,9 +105,9 @@ func (c *Controller) meterOf(f *facts, order *wire.ErasureOrder) (*term.Meter, u
 	case code.ID == 0:
 		return &meters.Encoding, f.liveBytes() / uint64(order.Data+order.Parity)
 	case f.condition(&code, order.Number) != intact:
-		return &meters.Repair, f.shardBytes(code.Scheme)
+		return &meters.Repair, f.shardBytes(&code)
 	case f.server(code.Holders[order.Number]).draining:
-		return &meters.Drain, f.shardBytes(code.Scheme)
+		return &meters.Drain, f.shardBytes(&code)
 	}
 	return nil, 0
 }

@@ -1,6 +1,7 @@
 package erasure
 
 import (
+	"fmt"
 	"slices"
 
 	"weed/master/state"
@@ -28,7 +29,7 @@ func (c *coded) replace() (ending bool) {
 		final = "turning its shards into copies"
 	case primary.FileCount == 0:
 		final = "compacting it, because it is empty"
-	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *member) bool { return c.server(m.name).spareBytes >= c.liveBytes() }):
+	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *member) bool { return c.room(c.server(m.name)).Takes(int64(c.liveBytes())) }):
 		final = "compacting it, because it is nearly empty"
 	case c.stuck && c.plainSource() != nil, c.hopeless():
 		final = "giving up shards that can't be completed"
@@ -36,6 +37,8 @@ func (c *coded) replace() (ending bool) {
 		again = "compacting it for the scheme " + policy.Scheme.String()
 	case c.excess(c.code.Scheme, c.code.Holders) > 0 && len(c.steps) == 0: // no move of a shard helps
 		again = "compacting it, because its shards are too close together for its replication"
+	case c.spansDrain():
+		again = "compacting it for a narrower scheme, because a server is being drained"
 	case outdone:
 		again = "compacting it for the scheme " + better.String()
 	case c.memory.vacuum, c.relievesFullDisk(), primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.garbageThreshold*float64(primary.SizeBytes):
@@ -59,11 +62,14 @@ func (c *coded) replace() (ending bool) {
 	switch obstacle := c.obstacle(); {
 	case obstacle != "":
 		c.waits = obstacle
-	case (!c.mayExpand || !c.alone && c.onFullDisk()) && !allPlain && c.plainSource() == nil:
+	case (!c.mayExpand || !c.alone && c.sharesReserve()) && !allPlain && c.plainSource() == nil:
 		c.waits, c.queued = "other volumes wait as copies for their next encoding", true
-	case !c.all(func(m *member) bool { return c.server(m.name).copyBytes >= c.liveBytes() }):
+	case c.lacksCopy() != nil && !c.alone:
+		c.waits, c.queued = "other volumes have to free the space for its compaction first", true
+	case c.lacksCopy() != nil:
 		// Members that still have plain copies go on to use the code, which frees space. So may the vacuums of smaller volumes.
 		c.waits, c.noSpace = "a member has too little free space for a compacted copy: free some space there", true
+		c.relocateIndex(c.lacksCopy())
 	case c.hasTurn():
 		if _, ok := c.fit(); ok {
 			c.compact(again)
@@ -73,18 +79,47 @@ func (c *coded) replace() (ending bool) {
 	return false
 }
 
-// onFullDisk reports whether a member or a holder takes no blobs for lack of space. Its reserve fits only one volume at a time.
-func (c *coded) onFullDisk() bool {
-	return slices.ContainsFunc(slices.Concat(c.volume.Members, c.code.Holders), func(name state.ServerID) bool { return c.server(name).shortBytes > 0 })
+// spansDrain reports whether a holder is being drained, and the other servers are too few for the scheme.
+func (c *coded) spansDrain() bool {
+	return slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.server(name).draining }) && !c.hasServersFor(c.code.Scheme)
 }
 
+// sharesReserve reports whether a member or a holder has the space for the vacuum of only one volume at a time. Clients may take the space of
+// each deleted shard, and the next shard then stays in the reserve.
+func (c *coded) sharesReserve() bool {
+	return slices.ContainsFunc(slices.Concat(c.volume.Members, c.code.Holders), func(name state.ServerID) bool {
+		s := c.server(name)
+		return s.presence >= unknown && !c.room(s).Passes(int64(c.liveBytes())+2*s.room.Volume)
+	})
+}
+
+// relocateIndex moves the index away from a member that will not get the space for a compacted copy, such as a small disk, or a disk whose
+// reserve a repair has used. An index is small, so that costs little.
+func (c *coded) relocateIndex(m *member) {
+	live, at := int64(c.liveBytes()), c.server(m.name)
+	if !c.uses(m) || !c.alone || at.room.Passes(live-c.room(at).Frees) {
+		return
+	}
+	if len(c.offered(func(s *server) bool { return s.presence == ready && !c.isMember(s.name) && c.room(s).Passes(live) })) > 0 {
+		c.add(step{action: relocate, server: m.name, doing: fmt.Sprintf("moving its index from %s to a disk with space for a vacuum", at.address)})
+	}
+}
+
+// leastRelief is the inverse of the share of garbage from which a volume is vacuumed while the store takes no blobs.
+const leastRelief = 256
+
 // relievesFullDisk reports whether a vacuum is worth its work below the threshold, because a holder's disk is full. It must free a fair part
-// of the volume, or all that the disk lacks. Otherwise every deleted blob would cause a volume to be encoded again.
+// of the volume, or all that the disk lacks. Otherwise every deleted blob would cause a volume to be encoded again. A store that takes no
+// blobs has nothing better to do, so much less is enough then.
 func (c *coded) relievesFullDisk() bool {
-	primary := &c.members[0]
+	primary, share := &c.members[0], uint64(slack)
+	if c.refusing {
+		share = leastRelief
+	}
 	return slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool {
-		short := c.server(name).shortBytes
-		return short > 0 && (primary.DeletedByteCount > primary.SizeBytes/slack || primary.DeletedByteCount/uint64(c.code.Scheme.Data) >= short)
+		s := c.server(name)
+		return s.presence >= unknown && s.room.Full() &&
+			(primary.DeletedByteCount > primary.SizeBytes/share || int64(primary.DeletedByteCount)/int64(c.code.Scheme.Data) >= -s.room.Spare)
 	})
 }
 

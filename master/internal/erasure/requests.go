@@ -22,7 +22,7 @@ func (f *facts) check(p state.Policy) error {
 	}
 	wished, v := *f, *f.volume
 	record.Wish, v.Erasure, wished.volume = p, &record, &v
-	if _, err := wished.choose(); err != nil && !errors.Is(err, errNotReady) {
+	if _, err := wished.choose(); !mayFit(err) {
 		return fmt.Errorf("%w: volume %d: %w", node.ErrRefused, v.ID, err)
 	}
 	return nil
@@ -110,7 +110,7 @@ func (c *Controller) checkCollection(volumes []*state.Volume, p state.Policy, by
 		if k := (kind{dataCenter: s.dataCenter}); !checked[k] {
 			checked[k] = true
 			f := &facts{cluster: servers, volume: &state.Volume{Layout: state.Layout{Placement: byDefault}, Group: state.Group{Primary: s.name}}}
-			if _, err = f.place(p.Scheme); err == nil || errors.Is(err, errNotReady) {
+			if _, err = f.place(p.Scheme, false); mayFit(err) {
 				return nil
 			}
 		}
@@ -151,7 +151,7 @@ func (c *Controller) Move(id blob.VolumeID, number int, to state.ServerID) (repa
 	}
 	w.memory.move = &move{number, to}
 	c.touch(id)
-	p.From, p.Doing, p.Bytes, p.Of = f.server(code.Holders[number]).address, cmp.Or(w.doing, w.outlook.waits, "the move begins"), w.bytes, int64(f.shardBytes(code.Scheme))
+	p.From, p.Doing, p.Bytes, p.Of = f.server(code.Holders[number]).address, cmp.Or(w.doing, w.outlook.waits, "the move begins"), w.bytes, int64(f.shardBytes(&code))
 	return p, nil
 }
 
@@ -193,36 +193,6 @@ func (c *Controller) Replicate(volumes []*state.Volume, p blob.Placement, dry bo
 		}
 	}
 	return plan, err
-}
-
-// CheckDrain returns ErrNoSpace unless all shards of a server fit elsewhere.
-func (c *Controller) CheckDrain(name state.ServerID) error {
-	servers := c.look()
-	leaving := servers.server(name)
-	if leaving.draining {
-		return nil
-	}
-	leaving.draining = true
-	for _, s := range servers.servers {
-		if s.presence == unknown { // that lasts only for a moment
-			s.presence = ready
-		}
-	}
-	for v := range c.term.Machine.View().ShardsOn(name) {
-		f := c.inspect(servers, v.ID)
-		code := f.volume.Coding().Code
-		number := slices.Index(code.Holders, name)
-		if number < 0 || !node.Served(f.volume) {
-			continue
-		}
-		to := f.target(&code, number)
-		if to == nil {
-			return fmt.Errorf("%w for the shards on %s, such as shard %d of volume %d: each of the %d shards of %s needs a volume server of its own. "+
-				"Add a server, or give the volumes a smaller scheme with erasure.set", node.ErrNoSpace, leaving.address, number, v.ID, len(code.Holders), code.Scheme)
-		}
-		to.spareBytes -= f.shardBytes(code.Scheme)
-	}
-	return nil
 }
 
 // maxStuck bounds the volumes that AddShards names.

@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
@@ -63,6 +64,7 @@ func (c *Controller) begin(f *facts, s *step) {
 	w := c.workOf(f.id)
 	w.doing, w.bytes = s.doing, 0
 	c.running++
+	c.term.Ledger.Set(space.Coding, f.id, s.claims)
 	if s.turn {
 		c.turns[f.id] = struct{}{}
 	}
@@ -81,7 +83,12 @@ func (c *Controller) end(id blob.VolumeID, s *step, err error) {
 	w := c.workOf(id)
 	w.doing = ""
 	c.running--
+	if s.begins == nil || err != nil { // a draft keeps the space for its shards until they are built
+		c.term.Ledger.Set(space.Coding, id, nil)
+	}
 	if w.memory.note(s, err); w.memory.draft == nil {
+		_, hadTurn := c.turns[id]
+		c.freed = c.freed || hadTurn && len(c.turns) >= c.last.turns
 		delete(c.turns, id)
 	}
 	if errors.Is(err, errSkipped) || node.IsConflict(err) || c.term.Ctx.Err() != nil {
@@ -139,6 +146,8 @@ func (c *Controller) take(f *facts, s *step) error {
 		return c.vacuum.Compact(f.volume, f.encodingClass(), s.keepBytes)
 	case send:
 		return c.sendAll(f, s)
+	case relocate:
+		return c.repair.Relocate(f.volume, s.server, int64(f.liveBytes()))
 	}
 	return nil
 }
@@ -150,9 +159,6 @@ func (c *Controller) sendAll(f *facts, s *step) error {
 	parts := s.parts()
 	async.Each(c.term.Clock, len(parts), func(i int) {
 		part := &parts[i]
-		if s.order.Fed {
-			part.order.Reserve = f.mayUseReserve(part.server)
-		}
 		if err := c.send(ctx, f, part); err != nil && s.order.Fed {
 			fail(&partError{fmt.Errorf("on %s: %w", f.server(part.server).address, err), part.server})
 		} else if err != nil {
@@ -161,6 +167,9 @@ func (c *Controller) sendAll(f *facts, s *step) error {
 		switch s.order.Step {
 		case wire.StepBuild, wire.StepDelete:
 			c.inventory.refresh(part.server)
+			if f.server(part.server).room.Tight() { // the next decision depends on the space that is left
+				c.askForReports([]state.ServerID{part.server})
+			}
 		case wire.StepUse:
 			c.askForReports([]state.ServerID{part.server})
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -12,10 +13,11 @@ import (
 type action uint8
 
 const (
-	write   action = iota // replace the volume's record
-	compact               // compact all copies, which makes them plain
-	send                  // send an order to a server
-	abandon               // forget the draft
+	write    action = iota // replace the volume's record
+	compact                // compact all copies, which makes them plain
+	send                   // send an order to a server
+	relocate               // move the index from a member to a server with more space
+	abandon                // forget the draft
 )
 
 // A step is one thing that the leader can do for a volume.
@@ -25,6 +27,7 @@ type step struct {
 	turn   bool   // it counts against the volumes that are compacted or encoded at a time
 
 	change state.ErasureChange // to write
+	claims space.Claims        // the disk space that it takes
 
 	keepBytes int64          // of garbage, that a compaction may leave
 	server    state.ServerID // that gets the order, unless that is Fed
@@ -139,11 +142,13 @@ type outlook struct {
 	waits string // why something that is wanted is not done
 	// unfit says that no scheme fits, which lasts until an operator acts. queued says that the volume only waits for its turn.
 	unfit, queued bool
-	margin        int      // shards that may still be lost; negative if too many are lost
-	missing       int      // shards of the recorded code that are not intact on a server that is up
-	stuck         bool     // one of those has to be rebuilt, and no server can take it
-	trouble       string   // what is the matter with those shards, and what helps
-	missingOn     []string // the addresses of their holders
+	// frees says that shards are to replace its plain copies. cramped says that it waits until other volumes have freed space.
+	frees, cramped bool
+	margin         int      // shards that may still be lost; negative if too many are lost
+	missing        int      // shards of the recorded code that are not intact on a server that is up
+	stuck          bool     // one of those has to be rebuilt, and no server can take it
+	trouble        string   // what is the matter with those shards, and what helps
+	missingOn      []string // the addresses of their holders
 	// noPlace says why no server can take a shard. noSpace says that a member has no space for a compaction. Both need an operator.
 	noPlace string
 	noSpace bool

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/internal/cluster/space"
 	"weed/master/state"
 )
 
@@ -22,27 +23,40 @@ func TestSchemesThatSurviveTwoLosses(t *testing.T) {
 
 func TestSpaceDecidesWhenToEncode(t *testing.T) {
 	for name, c := range map[string]struct {
-		survives         bool
-		spare, sizeBytes uint64
-		sealed           bool
+		survives  bool
+		spare     int64
+		sizeBytes uint64
+		sealed    bool
 	}{
 		"a disk is nearly full":    {true, 1 << 30, 1 << 28, true},
 		"there is space":           {true, 4 << 30, 1 << 28, false},
 		"the volume is too small":  {true, 1 << 30, 1 << 20, false},
 		"only -erasure=auto is on": {false, 1 << 30, 1 << 28, false},
+		"its disk is full":         {false, -1, 1 << 28, true},
 	} {
 		f := factsOf("a1 a1 a1 a1 a1", "002", "auto")
 		for _, s := range f.servers {
-			s.spareBytes = c.spare
+			s.room.Spare = max(c.spare, 1<<30)
 		}
 		for i := range f.members {
 			f.members[i].SizeBytes, f.members[i].ModifiedAtSecond = c.sizeBytes, f.now.Unix()
 		}
-		f.promises = c.survives
-		f.tight = f.isTight()
+		f.promises, f.servers[0].room.Spare = c.survives, c.spare
+		f.measureIntake(3)
 		if o := decide(f); (len(o.steps) == 1 && o.steps[0].change.Erasure.Sealed) != c.sealed {
 			t.Errorf("%s: %+v", name, o)
 		}
+	}
+}
+
+func TestOneSmallDiskDoesNotMakeTheStoreTight(t *testing.T) {
+	f := factsOf("a1 a1 a1 a1 a1 a1", "002", "auto")
+	f.promises, f.servers[5].room = true, space.Room{Spare: -1, Volume: 1 << 26}
+	for i := range f.members {
+		f.members[i].SizeBytes, f.members[i].ModifiedAtSecond = 1<<29, f.now.Unix()
+	}
+	if f.measureIntake(3); f.tight || len(decide(f).steps) > 0 {
+		t.Errorf("tight is %t: %+v", f.tight, decide(f))
 	}
 }
 

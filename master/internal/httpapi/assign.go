@@ -42,7 +42,35 @@ func (h blobRoutes) serveAssign(ctx *fasthttp.RequestCtx) {
 	b = a.FID().AppendText(b)
 	b = append(b, a.Target.Rendered...)
 	b = strconv.AppendUint(b, a.Count, 10)
+	if a.Count > 1 { // only a range can outlast its volume's space
+		b = h.appendLimits(b, a.Target)
+	}
 	httpx.RawJSON(ctx, fasthttp.StatusOK, append(b, '}'))
+}
+
+// appendLimits appends the fields MostBytes and BytesPerSecond of client.Assignment, if they limit anything.
+func (h blobRoutes) appendLimits(b []byte, target *topology.Target) []byte {
+	pace := h.Erasure.Freeing.Pace()
+	if most := h.Allocate.RangeBytes(target, pace); most > 0 {
+		b = strconv.AppendInt(append(b, `,"mostBytes":`...), most, 10)
+	}
+	if pace > 0 {
+		b = strconv.AppendInt(append(b, `,"bytesPerSecond":`...), pace, 10)
+	}
+	return b
+}
+
+// orSlowDown replaces the error of a write that has found no space, if erasure coding is about to free some.
+func (h blobRoutes) orSlowDown(err error) error {
+	if err == nil || !h.Erasure.Freeing.Expected() {
+		return err
+	}
+	for _, kind := range []error{topology.ErrNoFreeSlots, topology.ErrCannotPlace, topology.ErrNoWritable, node.ErrOrder, node.ErrDiskFull} {
+		if errors.Is(err, kind) {
+			return errSlowDown
+		}
+	}
+	return err
 }
 
 func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error) {
@@ -51,10 +79,7 @@ func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error
 		return allocate.Assignment{}, err
 	}
 	target, err := h.Allocate.Pick(w, !ctx.IsHead()) // HEAD changes nothing
-	if (errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace)) && h.Erasure.FreesSpace() {
-		err = errSlowDown
-	}
-	if err != nil {
+	if err = h.orSlowDown(err); err != nil {
 		h.noteFailure(ctx, w, err)
 		return allocate.Assignment{}, err
 	}

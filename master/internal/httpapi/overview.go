@@ -96,5 +96,6 @@ func (h statusRoutes) overview() *wire.Overview {
 	}
 	scheme := h.Erasure.FinalScheme()
 	o.Survive, o.DataShards, o.ParityShards = h.Survive.Status(), scheme.Data, scheme.Parity
+	o.Space = h.Erasure.Space()
 	return &o
 }

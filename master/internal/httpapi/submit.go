@@ -45,6 +45,7 @@ func (h blobRoutes) serveSubmit(ctx *fasthttp.RequestCtx) {
 		args = ctx.QueryArgs()
 	}
 	s, err := h.Submit.PutBlob(w, &request, args)
+	err = h.orSlowDown(err)
 	if _, wasRefused := errors.AsType[*submit.OtherAnswer](err); !wasRefused { // a volume server has judged the request itself
 		h.noteFailure(ctx, w, err)
 	}

@@ -42,6 +42,12 @@ type Counters struct {
 	Assigned, Refused, Submitted, Grown, Heartbeats, ReadBytes, Reports prometheus.Counter
 }
 
+// A Commander sends commands and questions to the server at a host:port, and decodes its response. *client.Client is one.
+type Commander interface {
+	PostJSON(ctx context.Context, host, path string, in, out any) error
+	GetJSON(ctx context.Context, host, path string, out any) error
+}
+
 // A Node is what every master has, whether it leads or not.
 type Node struct {
 	Cfg     Config
@@ -58,7 +64,7 @@ type Node struct {
 	// The owner sets these before anything runs.
 	Store  *raftstore.Store
 	Client *client.Client
-	Orders *client.Client  // for commands to volume servers
+	Orders Commander       // for commands to volume servers
 	Calls  context.Context // of calls to other servers; ends when the master has drained
 
 	knowledge knowledge

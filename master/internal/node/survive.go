@@ -29,8 +29,11 @@ func (n *Node) PlacementFor(losses int) blob.Placement {
 }
 
 // ErasurePolicy returns the policy of volumes whose collection has none. wide says that it follows from Losses, and may take wider schemes.
-func (n *Node) ErasurePolicy() (p state.Policy, wide bool) {
-	switch losses := n.Losses(); {
+func (n *Node) ErasurePolicy() (p state.Policy, wide bool) { return n.ErasurePolicyFor(n.Losses()) }
+
+// ErasurePolicyFor is ErasurePolicy for a cluster that is to survive so many losses.
+func (n *Node) ErasurePolicyFor(losses int) (p state.Policy, wide bool) {
+	switch {
 	case n.Cfg.Erasure.Mode != state.Inherit:
 		return n.Cfg.Erasure, false
 	case losses > 0:

@@ -253,9 +253,9 @@ func (ch *Changes) reserve(v *state.Volume, p blob.Placement, others []topology.
 		}
 	}
 	old := tooOldFor(ch.term.Tree, v)
-	return tree.ReserveCopy(key, others, copyBytes(ch.term.Tree, v), func(server string) bool {
+	return ch.rp.reserve(ch.rp.requestFor(v, key, others, func(server string) bool {
 		return slices.Contains(v.Members, state.ServerID(server)) || isOn(orphans, server) || old[server] || avoid(server)
-	})
+	}))
 }
 
 // isPartialCopy reports whether an orphan replica that was never a member has its blobs from a primary. If not, they may be the

@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
@@ -115,21 +116,17 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 			ch.term.Tree.Release(plan)
 		}
 	}()
-	spare := map[string]uint64{} // of servers that report their disks, less the copies that are planned
-	ch.term.Tree.WalkServers(func(s topology.ServerStatus) {
-		for _, d := range s.Disks {
-			spare[s.Name] += d.SpareBytes
-		}
-	})
+	rooms := map[string]space.Room{} // less the copies that are planned
+	ch.term.Tree.WalkServers(func(s topology.ServerStatus) { rooms[s.Name] = ch.term.RoomOf(s.Disks).Pooled(s.Disks) })
 	for _, v := range volumes {
-		size := copyBytes(ch.term.Tree, v)
+		size, isIndex := int64(copyBytes(ch.term.Tree, v)), v.Coding().Code.ID != 0
 		keep := ch.keepers(v, p)
 		for at := keep; len(at) < p.Copies(); {
 			full := false
 			plan, err := ch.reserve(v, p, at, func(server string) bool {
-				left, known := spare[server]
-				full = full || known && left < size
-				return known && left < size
+				fits := rooms[server].Takes(size) || isIndex && rooms[server].Lends(size)
+				full = full || !fits
+				return !fits
 			})
 			if err != nil && full {
 				err = topology.ErrNoRoom
@@ -138,9 +135,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 				return fmt.Errorf("%w: volume %d: %w. Nothing was changed", node.ErrRefused, v.ID, ch.explainNoPlace(err, v, p, keep))
 			}
 			plans, at = append(plans, plan), append(slices.Clone(at), *plan.Servers[0])
-			if left, known := spare[plan.Servers[0].Name]; known {
-				spare[plan.Servers[0].Name] = left - size
-			}
+			rooms[plan.Servers[0].Name] = rooms[plan.Servers[0].Name].With(space.Claim{Takes: size})
 		}
 	}
 	return nil

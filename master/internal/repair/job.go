@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
@@ -37,7 +38,7 @@ const (
 	forDrain   Purpose = "drain"   // a server is to be emptied
 	forReplica Purpose = "replica" // an operator does not want to wait for the repair
 	forChange  Purpose = "change"  // the volume is to have another placement
-	forSpread  Purpose = "spread"  // a machine holds more than its share of the copies
+	forSpread  Purpose = "spread"  // a machine holds more than its share of the copies, or a member has no space for a vacuum
 )
 
 // limited reports whether a copy waits for replication capacity. An operator's job does not wait, but it counts.
@@ -144,8 +145,11 @@ func (c *Job) idleFor(now time.Time) time.Duration {
 func (rp *Controller) startJob(c *Job) {
 	now := rp.term.Now()
 	c.addressOf = rp.term.AddressOf
+	var claims space.Claims
 	if v, ok := rp.term.Machine.Volume(c.ID); ok {
-		c.reads, c.units = v.Primary, rp.unitsOf(v, c.To)
+		if c.reads, c.units = v.Primary, rp.unitsOf(v, c.To); c.plan != nil {
+			claims = space.Claims{string(c.To): {Takes: int64(copyBytes(rp.term.Tree, v))}}
+		}
 	}
 	c.began, c.moved, c.doing = now, now, string(c.Why)+": begins"
 	rp.Copies.mu.Lock()
@@ -154,6 +158,7 @@ func (rp *Controller) startJob(c *Job) {
 		rp.Copies.open[c.ID] = c
 		rp.Copies.touched[c.ID] = struct{}{}
 		rp.Copies.load.add(c, 1)
+		rp.term.Ledger.Set(space.Copying, c.ID, claims)
 		delete(rp.Copies.failed, c.ID)
 		delete(rp.Copies.refused, c.ID)
 	}
@@ -202,6 +207,7 @@ func (rp *Controller) endJob(c *Job, err error) {
 	rp.Copies.mu.Lock()
 	delete(rp.Copies.open, c.ID)
 	rp.Copies.load.add(c, -1)
+	rp.term.Ledger.Set(space.Copying, c.ID, nil)
 	if err != nil {
 		rp.Copies.failed[c.ID] = failedJob{c.from, c.To, err}
 		if tried {
@@ -332,7 +338,7 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 // has not reported yet, the job waits for the report: that copy may be good.
 func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) {
 	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
-		Bytes: copyBytes(rp.term.Tree, v)}
+		Bytes: copyBytes(rp.term.Tree, v), Reserve: mayBorrow(v)}
 	var info wire.VolumeInfo
 	err = rp.term.CreateCopy(string(c.To), order, &info)
 	var refused *client.StatusError

@@ -102,7 +102,7 @@ func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bound
 	orphans := rp.term.Tree.Strays(v.ID)
 	size, old := copyBytes(rp.term.Tree, v), tooOldFor(rp.term.Tree, v)
 	busy := false
-	plan, err := rp.term.Tree.ReserveCopy(node.GroupOf(v).Key, rp.term.PlacesOf(v, without), size, func(name string) bool {
+	plan, err := rp.reserve(rp.requestFor(v, node.GroupOf(v).Key, rp.term.PlacesOf(v, without), func(name string) bool {
 		server := state.ServerID(name)
 		if on != "" && name != on || slices.Contains(v.Members, server) || on == "" && (old[name] || rp.Copies.Avoids(v.ID, server, now)) ||
 			slices.ContainsFunc(orphans, func(s topology.Stray) bool { return s.At.Name == name }) {
@@ -111,7 +111,7 @@ func (rp *Controller) reserveCopy(v *state.Volume, without state.ServerID, bound
 		waits := bounded && rp.Copies.Busy(server, CopyUnits)
 		busy = busy || waits
 		return waits
-	})
+	}))
 	if err != nil && busy {
 		return nil, errServersBusy
 	}

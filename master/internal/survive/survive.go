@@ -67,8 +67,8 @@ func (c *Controller) isBlind() bool {
 	return c.term.Warming() || c.term.CatchingUp() || c.recovery.Waits()
 }
 
-// Set records the losses to survive. With dry it only checks and counts. The error is ErrRefused if the disks, the machines or the space
-// are too few, or if a server is too old.
+// Set records the losses to survive. With dry it only checks and counts. The error is ErrRefused or ErrNoSpace if the disks, the machines or
+// the space are too few, or if a server is too old.
 func (c *Controller) Set(losses int, dry bool) (wire.SurvivePlan, error) {
 	c.term.AwaitServers()
 	if c.term.CatchingUp() || c.recovery.Waits() {
@@ -96,11 +96,18 @@ func (c *Controller) set(losses int, dry bool) (wire.SurvivePlan, error) {
 	next := state.Survive{Losses: losses}
 	if former := t.PlacementFor(before.Losses); former != to {
 		next.Changing, next.Former = true, former
+		var parityBytes uint64
+		if losses > before.Losses {
+			var err error
+			if parityBytes, err = c.erasure.CheckRaise(former, to, losses); err != nil {
+				return plan, err
+			}
+		}
 		copies, err := c.erasure.Replicate(c.volumesWith(former, to), to, true)
 		if err != nil {
 			return plan, c.withAdvice(err, losses)
 		}
-		plan.Volumes, plan.CopyBytes, plan.FreeBytes = copies.Volumes, copies.CopyBytes, copies.FreeBytes
+		plan.Volumes, plan.CopyBytes, plan.FreeBytes = copies.Volumes, copies.CopyBytes+parityBytes, copies.FreeBytes
 	}
 	if dry {
 		return plan, nil
@@ -139,10 +146,12 @@ func (c *Controller) mastersKnow() error {
 }
 
 // volumesWith returns the volumes that have the former default placement, and are to get another. A volume with any other placement has it
-// from its collection or its writer, and keeps it. A coded volume keeps a higher placement, which costs only a copy of its index.
+// from its collection or its writer, and keeps it. A volume whose shards survive as much as a higher placement keeps that placement, which costs
+// only a copy of its index. Any other volume is lowered, so that a raise that lacks the space can be taken back.
 func (c *Controller) volumesWith(former, to blob.Placement) (volumes []*state.Volume) {
 	for v := range c.term.Machine.View().Volumes() {
-		if node.Served(v) && v.Asked() == former && (to.Copies() > former.Copies() || !v.Coding().Sealed) {
+		code := v.Coding().Code
+		if node.Served(v) && v.Asked() == former && (to.Copies() > former.Copies() || code.ID == 0 || code.Scheme.Parity < former.Copies()-1) {
 			volumes = append(volumes, v)
 		}
 	}

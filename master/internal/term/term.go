@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/state"
@@ -23,6 +24,7 @@ type Term struct {
 	Lag       Lag
 	Newcomers *Newcomers
 	Meters    Meters
+	Ledger    space.Ledger // the disk space that jobs have reserved
 	census    census
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool

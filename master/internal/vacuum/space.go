@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
@@ -31,8 +32,17 @@ func (e *noSpaceError) place() string {
 // vacuumIfSpace vacuums a volume if its new log fits, if necessary after punching holes in the old log. Only the servers know how much the
 // holes really free. So if a vacuum that relied on holes fails, the error is a *noSpaceError too.
 func (vc *Controller) vacuumIfSpace(at garbage) error {
-	if err := vc.spaceFor(at, at.holeBytes); err != nil {
+	keepsFiles := at.inPlace && !at.coded && int64(at.deletedBytes) <= at.keepBytes
+	if err := vc.spaceFor(at, at.holeBytes); err != nil && !keepsFiles {
 		return err
+	}
+	if !at.inPlace { // the coder has claims of its own
+		claims := space.Claims{}
+		for _, server := range at.servers() {
+			claims.Add(server, space.Claim{Takes: int64(at.copyBytes), Frees: int64(at.copyBytes)})
+		}
+		vc.term.Ledger.Set(space.Compacting, at.id, claims)
+		defer vc.term.Ledger.Set(space.Compacting, at.id, nil)
 	}
 	if err := vc.vacuumVolume(at); err != nil {
 		return errors.Join(vc.spaceFor(at, 0), err)
@@ -48,8 +58,20 @@ func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 		if at.lags && p.Extent.SameFile(at.extent) {
 			continue // this copy is compacted already. If it was coded, that has used up the reserve of its disk
 		}
-		if disk := p.Disk; disk != nil && disk.CopyBytes < at.copyBytes && (!disk.Punches || disk.CopyBytes+holeBytes < at.copyBytes) {
-			return &noSpaceError{server: vc.term.AddressOf(state.ServerID(server)), disk: *disk, needBytes: at.copyBytes}
+		if p.Disk == nil {
+			continue
+		}
+		room, need := space.Room{Work: space.WorkOf(p.Disk)}, int64(at.copyBytes)
+		if !at.inPlace { // other vacuums do not count, because a disk compacts one volume at a time
+			room = room.With(space.Claim{Takes: vc.term.Ledger.Writing(server, space.Copying, space.Coding)})
+		}
+		if p.Disk.Punches {
+			need -= int64(holeBytes)
+		}
+		if !room.Passes(need) {
+			disk := *p.Disk
+			disk.CopyBytes = uint64(max(room.Work, 0))
+			return &noSpaceError{server: vc.term.AddressOf(state.ServerID(server)), disk: disk, needBytes: at.copyBytes}
 		}
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/task/pause"
@@ -30,6 +32,12 @@ type Fixture struct {
 // New begins a term, which ends with the test. Its clock moves only by Pass.
 func New(t *testing.T) *Fixture {
 	t.Helper()
+	return NewWith(t, func(*node.Node) {})
+}
+
+// NewWith is New with a change of the node, before its term begins.
+func NewWith(t *testing.T, change func(*node.Node)) *Fixture {
+	t.Helper()
 	f := &Fixture{t: t, clock: asynctest.NewClock()}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	f.must(err)
@@ -38,6 +46,7 @@ func New(t *testing.T) *Fixture {
 	n.Client, err = client.New(client.Config{})
 	f.must(err)
 	n.Orders, n.Calls = n.Client, t.Context()
+	change(n)
 	n.Store, err = raftstore.Open(raftstore.Config{Dir: cfg.MetaDir, ID: cfg.Address, Listener: ln, Logger: n.Log}, n.Machine)
 	f.must(err)
 	t.Cleanup(func() { _, _, _ = n.Store.Close(), n.Client.Close(), ln.Close() })
@@ -69,6 +78,9 @@ func (f *Fixture) awaitElection(store *raftstore.Store) {
 // Settle waits until the controllers have done all that is due.
 func (f *Fixture) Settle() { f.clock.Settle() }
 
+// Do runs a request that may wait for the controllers or for the clock, and then settles.
+func (f *Fixture) Do(request func()) { f.clock.Do(request) }
+
 // Pass lets time pass, and waits for the rounds of the controllers in that time.
 func (f *Fixture) Pass(d time.Duration) { f.clock.Advance(d) }
 
@@ -97,4 +109,10 @@ func (f *Fixture) Volumes(count int, members ...state.ServerID) {
 		f.must(o.Err)
 		f.Records.Sync(volumes[i].ID)
 	}
+}
+
+// Counters returns metrics that no registry knows.
+func Counters() node.Counters {
+	c := prometheus.NewCounter(prometheus.CounterOpts{Name: "unused"})
+	return node.Counters{Assigned: c, Refused: c, Submitted: c, Grown: c, Heartbeats: c, ReadBytes: c, Reports: c}
 }
