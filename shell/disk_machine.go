@@ -81,7 +81,7 @@ func awaitRebuild(ctx context.Context, e *Env) error {
 	idle, before := 0, ""
 	err := e.poll(ctx, func() (progress string, done bool, err error) {
 		s, err := takeSurvey(ctx, e)
-		i := slices.IndexFunc(s.problems, func(p problems.Problem) bool { return p.Unsafe })
+		i := slices.IndexFunc(s.problems, func(p problems.Problem) bool { return p.Unsafe && !lacksOnlySpace(s.problems, p) })
 		switch {
 		case err != nil: // as during an election, when a master moves to the new disk
 			progress = explain(err).Error()
@@ -102,6 +102,12 @@ func awaitRebuild(ctx context.Context, e *Env) error {
 		fmt.Fprintln(e.Err, "The rebuild has ended: the store has all its copies again.")
 	}
 	return err
+}
+
+// lacksOnlySpace reports whether a problem follows from full disks. No rebuild ends such a problem.
+func lacksOnlySpace(all []problems.Problem, p problems.Problem) bool {
+	return slices.ContainsFunc(all, func(other problems.Problem) bool { return other.Kind == problems.DiskFull }) &&
+		slices.Contains([]problems.Kind{problems.DiskFull, problems.TooFewDisks, problems.CopiesOnBadDisk}, p.Kind)
 }
 
 // settlePolls is how often in a row the same problem may remain after the rebuild of the volumes. That is ten minutes.

@@ -59,6 +59,8 @@ const (
 	MirrorTrouble       Kind = "mirror_trouble"
 	NoFreeSlot          Kind = "no_free_slot"
 	DiskFills           Kind = "disk_fills"
+	LossStopsWrites     Kind = "loss_stops_writes"
+	Unbalanced          Kind = "unbalanced"
 	DiskWorn            Kind = "disk_worn"
 	ScrubLate           Kind = "scrub_late"
 	MetadataSpaceLow    Kind = "metadata_space_low"

@@ -130,7 +130,11 @@ var faults = map[Kind]func(*store){
 	MetadataSpaceLow: func(s *store) {
 		s.Metadata = []wire.MetadataCopy{{Server: "a:9333", Dir: "/ssd/filer", Bytes: 60 << 30, FreeBytes: 50 << 30}}
 	},
-	DiskFills: withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
+	DiskFills:  withDisk(wire.Disk{SpareBytes: 1 << 30, FullAtSecond: testTime.AddDate(0, 0, 10).Unix()}),
+	Unbalanced: func(s *store) { s.Space = &wire.Space{UsableBytes: 1 << 20, BalancedBytes: 1 << 30} },
+	LossStopsWrites: func(s *store) {
+		s.Space = &wire.Space{UsableBytes: 1 << 30, BalancedBytes: 1 << 30, LossStopsWrites: true}
+	},
 	DiskWorn:  withDisk(wire.Disk{BadSectors: wornSectors, Volumes: 1}),
 	ScrubLate: withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
 	MetadataOutgrown: func(s *store) {

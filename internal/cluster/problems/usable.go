@@ -3,10 +3,9 @@ package problems
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 
 	"weed/internal/blob"
+	model "weed/internal/cluster/space"
 	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
@@ -41,64 +40,56 @@ func SpaceOf(o *wire.Overview) Space {
 	for _, u := range o.Collections {
 		space.DataBytes, space.GarbageBytes = space.DataBytes+u.Bytes-min(u.Bytes, u.GarbageBytes), space.GarbageBytes+u.GarbageBytes
 	}
-	free, taken := space.countDisks(o)
-	if o.DataShards == 0 {
-		space.UsableBytes = perShare(free, space.Copies)
-		return space
+	if o.DataShards > 0 {
+		space.Scheme = fmt.Sprintf("%d+%d", o.DataShards, o.ParityShards)
 	}
-	// The copies that are there now will be encoded too, so their space counts.
-	for domain, bytes := range taken {
-		free[domain] += bytes
+	account := accountOf(o)
+	if space.Disks, space.RawBytes = account.Disks, account.RawBytes; o.Space != nil {
+		space.UsableBytes = o.Space.UsableBytes
+	} else {
+		space.UsableBytes = space.estimate(o, account)
 	}
-	shards := o.DataShards + o.ParityShards
-	shares := min(shards, max(len(free), space.Copies)) // a machine may have several shards
-	all := perShare(free, shares) * uint64(shares) / uint64(shards) * uint64(o.DataShards)
-	space.Scheme, space.UsableBytes = fmt.Sprintf("%d+%d", o.DataShards, o.ParityShards), all-min(all, space.DataBytes)
 	return space
 }
 
-// perShare returns how large each of so many equal shares can be. A machine or a disk takes only one share of a volume, so the largest
-// ones may not fill up.
-func perShare(byDomain map[string]uint64, shares int) uint64 {
-	free := slices.Sorted(maps.Values(byDomain))
-	var sum uint64
-	for _, bytes := range free {
-		sum += bytes
+func accountOf(o *wire.Overview) *model.Account {
+	var servers []model.Server
+	for i := range o.Servers {
+		if s := &o.Servers[i]; s.DownSince == 0 && !s.Draining && len(s.Disks) > 0 {
+			servers = append(servers, model.Server{Name: s.Address, Host: hostOf(s.Address), Machine: s.Machine, Disks: s.Disks})
+		}
 	}
-	most := sum / uint64(shares)
-	for i := 1; i < shares && i <= len(free); i++ {
-		sum -= free[len(free)-i]
-		most = min(most, sum/uint64(shares-i))
-	}
-	return most
+	return model.NewAccount(servers, o.VolumeSizeLimitBytes, o.DataShards > 0)
 }
 
-// countDisks sets Disks and RawBytes. It returns the bytes that are free for blobs on each machine, and the bytes that blobs take there.
-// On a single machine, each volume server counts by itself.
-func (space *Space) countDisks(o *wire.Overview) (free, taken map[string]uint64) {
-	type fileSystem struct{ host, mount string }
-	users, machines := map[fileSystem]uint64{}, map[string]bool{}
-	each := func(do func(*wire.ServerOverview, *wire.Disk, fileSystem)) {
+// estimate is for a leader that has no forecast. It does not know the volumes, so it counts all data as if it were encoded again.
+func (space *Space) estimate(o *wire.Overview, account *model.Account) uint64 {
+	layout := model.Copies(space.Copies, account.Machines())
+	if o.DataShards > 0 {
+		var pieces []model.Piece
 		for i := range o.Servers {
-			s := &o.Servers[i]
-			for j := range s.Disks {
-				if d := &s.Disks[j]; s.DownSince == 0 && !s.Draining && !d.IsBroken() && d.Use == "" {
-					do(s, d, fileSystem{hostOf(s.Address), cmp.Or(d.Mount, d.Dir)})
-				}
-			}
+			pieces = append(pieces, model.Piece{Server: o.Servers[i].Address, Bytes: o.Servers[i].Bytes})
 		}
+		account.Rewrite(space.DataBytes, pieces)
+		layout = model.Copies(o.DataShards+o.ParityShards, account.Machines())
+		layout.Data = o.DataShards
 	}
-	each(func(s *wire.ServerOverview, _ *wire.Disk, on fileSystem) { users[on]++; machines[s.Machine] = true })
-	free, taken = map[string]uint64{}, map[string]uint64{}
-	each(func(s *wire.ServerOverview, d *wire.Disk, on fileSystem) {
-		domain := s.Address
-		if len(machines) > 1 {
-			domain = cmp.Or(s.Machine, s.Address)
-		}
-		// Directories on one file system all report its size and its free space.
-		space.Disks, space.RawBytes = space.Disks+1, space.RawBytes+d.TotalBytes/users[on]
-		free[domain] += d.SpareBytes / users[on]
-		taken[domain] += s.Bytes / uint64(len(s.Disks))
-	})
-	return free, taken
+	return uint64(max(account.Forecast([]model.Layout{layout}).InPlace, 0))
+}
+
+// leastGain is the inverse of the share of the data below which a balance is not worth a warning.
+const leastGain = 50
+
+// ofForecast returns the problems that the leader foresees.
+func ofForecast(o *wire.Overview) (all []Problem) {
+	if o.Space == nil {
+		return nil
+	}
+	if o.Space.LossStopsWrites {
+		all = append(all, New(LossStopsWrites, Fields{"size": amount.Bytes(o.Space.UsableBytes)}))
+	}
+	if gain := o.Space.BalancedBytes - min(o.Space.BalancedBytes, o.Space.UsableBytes); gain > max(o.Space.UsableBytes, SpaceOf(o).DataBytes/leastGain) {
+		all = append(all, New(Unbalanced, Fields{"size": amount.Bytes(gain)}))
+	}
+	return all
 }
