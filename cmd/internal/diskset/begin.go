@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
 	"weed/internal/security/secret"
 )
 
@@ -97,6 +98,12 @@ func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.S
 	s.keepSecret(own)
 	for _, d := range s.Removed() {
 		s.forget(d.ID)
+	}
+	for _, p := range s.places {
+		// No probe has run yet. The disks count as empty, so that the largest get the seats, and equal disks get them in their order.
+		if u, err := vfs.OS.Usage(p.path); err == nil && p.usage.Load() == nil {
+			p.usage.Store(&vfs.Usage{TotalBytes: u.TotalBytes, FreeBytes: u.TotalBytes})
+		}
 	}
 	for seat := range s.Seats {
 		if s.Ordinal(s.Seats[seat].Disk) < 0 && s.HasSpare() {

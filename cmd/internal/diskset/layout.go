@@ -100,6 +100,9 @@ type Seat struct {
 // ConvertedDir is the Dir of a seat whose state is from the time with -dir.
 const ConvertedDir = "."
 
+// seatPrefix begins the Dir of every other seat.
+const seatPrefix = "member-"
+
 func newName() string { return strings.ToLower(rand.Text()[:8]) }
 
 func (l *Layout) disk(id string) *Disk {
@@ -123,7 +126,7 @@ func (l *Layout) move(seat int, disk string) {
 	if s.Disk != "" {
 		l.Left = append(l.Left[max(len(l.Left)-maxLeft+1, 0):], *s)
 	}
-	s.Disk, s.Dir, s.Settled = disk, "member-"+newName(), 0
+	s.Disk, s.Dir, s.Settled = disk, seatPrefix+newName(), 0
 }
 
 func (l *Layout) version() int {

@@ -1,0 +1,89 @@
+package diskset
+
+import (
+	"os"
+	"path"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"weed/internal/disk/vfs"
+)
+
+const (
+	// A seat gets as much free space as its files take, to grow, or to fetch its state again. It gets at least the smaller of
+	// leastHeadroom and one part in leastShare of its disk, and at most one part in mostShare.
+	leastHeadroom, leastShare, mostShare = 32 << 20, 16, 4
+	// measureSeatEvery is how long the size of a seat's files is remembered.
+	measureSeatEvery = 2 * time.Second
+)
+
+// Headroom is the file system for the volume server of one disk. It hides the free space that a seat on that disk needs. So blobs
+// never take that space, and neither do vacuums or repairs, which may use the volume server's own reserve.
+type Headroom struct {
+	vfs.FS
+	Path string
+
+	mu         sync.Mutex // never held during a call to the disk
+	seatBytes  uint64
+	measuredAt time.Time
+}
+
+// Usage implements vfs.FS.
+func (h *Headroom) Usage(name string) (vfs.Usage, error) {
+	u, err := h.FS.Usage(name)
+	if err != nil {
+		return u, err
+	}
+	if seat := h.measure(); seat > 0 {
+		u.FreeBytes -= min(u.FreeBytes, max(min(leastHeadroom, u.TotalBytes/leastShare), min(seat, u.TotalBytes/mostShare)))
+	}
+	return u, nil
+}
+
+// measure returns the size of the files of seats on the disk. Only one caller at a time looks, and the others get the last result.
+func (h *Headroom) measure() uint64 {
+	h.mu.Lock()
+	bytes, due := h.seatBytes, time.Since(h.measuredAt) >= measureSeatEvery
+	if due {
+		h.measuredAt = time.Now()
+	}
+	h.mu.Unlock()
+	if !due {
+		return bytes
+	}
+	bytes = 0
+	entries, _ := h.ReadDir(h.Path) // the probes report a disk that can't be read
+	for _, e := range entries {
+		if name := e.Name(); e.IsDir() && (strings.HasPrefix(name, seatPrefix) || name == "master" || name == "filer") {
+			bytes += h.sizeOf(path.Join(h.Path, name))
+		}
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.seatBytes = bytes
+	return bytes
+}
+
+func (h *Headroom) sizeOf(dir string) (bytes uint64) {
+	entries, _ := h.ReadDir(dir)
+	for _, e := range entries {
+		name := path.Join(dir, e.Name())
+		if e.IsDir() {
+			bytes += h.sizeOf(name)
+		} else if info, err := h.Stat(name); err == nil {
+			bytes += storedBytes(info)
+		}
+	}
+	return bytes
+}
+
+// storedBytes leaves out the holes of a file. bbolt extends its files far beyond what it has written.
+func storedBytes(info os.FileInfo) uint64 {
+	const blockBytes = 512
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return uint64(st.Blocks) * blockBytes
+	}
+	return uint64(info.Size())
+}
