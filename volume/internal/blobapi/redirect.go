@@ -88,7 +88,7 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 
 // redirectUnsure answers a read of a copy that can't be served.
 func (s *Handler) redirectUnsure(ctx *fasthttp.RequestCtx, r *replica.Member) {
-	if r.Status().Role == replication.Outside {
+	if r.Status().Role == replication.Outside && s.cfg.ReadRedirect { // without a redirect, 404 would say that the blob was deleted
 		s.redirect(ctx, r.Volume())
 		return
 	}
