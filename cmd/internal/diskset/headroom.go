@@ -15,8 +15,8 @@ const (
 	// A seat gets as much free space as its files take, to grow, or to fetch its state again. It gets at least the smaller of
 	// leastHeadroom and one part in leastShare of its disk, and at most one part in mostShare.
 	leastHeadroom, leastShare, mostShare = 32 << 20, 16, 4
-	// measureSeatEvery is how long the size of a seat's files is remembered.
-	measureSeatEvery = 2 * time.Second
+	// The size of a seat's files is remembered for leastMemory, and longer for each file that had to be listed.
+	leastMemory, memoryPerFile = 2 * time.Second, 10 * time.Millisecond
 )
 
 // Headroom is the file system for the volume server of one disk. It hides the free space that a seat on that disk needs. So blobs
@@ -25,9 +25,9 @@ type Headroom struct {
 	vfs.FS
 	Path string
 
-	mu         sync.Mutex // never held during a call to the disk
-	seatBytes  uint64
-	measuredAt time.Time
+	mu        sync.Mutex // never held during a call to the disk
+	seatBytes uint64
+	dueAt     time.Time
 }
 
 // Usage implements vfs.FS.
@@ -45,9 +45,9 @@ func (h *Headroom) Usage(name string) (vfs.Usage, error) {
 // measure returns the size of the files of seats on the disk. Only one caller at a time looks, and the others get the last result.
 func (h *Headroom) measure() uint64 {
 	h.mu.Lock()
-	bytes, due := h.seatBytes, time.Since(h.measuredAt) >= measureSeatEvery
+	bytes, due := h.seatBytes, !time.Now().Before(h.dueAt)
 	if due {
-		h.measuredAt = time.Now()
+		h.dueAt = time.Now().Add(leastMemory)
 	}
 	h.mu.Unlock()
 	if !due {
@@ -62,7 +62,7 @@ func (h *Headroom) measure() uint64 {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.seatBytes = bytes
+	h.seatBytes, h.dueAt = bytes, h.dueAt.Add(time.Duration(len(entries))*memoryPerFile)
 	return bytes
 }
 

@@ -9,8 +9,12 @@ import (
 	"weed/internal/task/pause"
 )
 
-// longestPace bounds the wait of one chunk. It is well below the timeouts of S3 clients.
-const longestPace = 5 * time.Second
+const (
+	// longestPace bounds the wait of one chunk. It is well below the timeouts of S3 clients.
+	longestPace = 5 * time.Second
+	// paceLasts is how long a rate holds without another assign. Writers that it slows cause one every few seconds.
+	paceLasts = time.Minute
+)
 
 // pace slows uploads to the rate that the masters name while erasure coding frees space. Without it, clients would take the last space
 // at once, and then fail for as long as an encoding takes.
@@ -19,9 +23,15 @@ type pace struct {
 
 	mu   sync.Mutex
 	free time.Time // when the bytes that were admitted have had their time
+	ends time.Time
 }
 
-func (p *pace) set(bytesPerSecond int64) { p.bytesPerSecond.Store(bytesPerSecond) }
+func (p *pace) set(bytesPerSecond int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.bytesPerSecond.Store(bytesPerSecond)
+	p.ends = time.Now().Add(paceLasts)
+}
 
 // wait returns when so many bytes may be uploaded.
 func (p *pace) wait(ctx context.Context, bytes int) error {
@@ -31,6 +41,9 @@ func (p *pace) wait(ctx context.Context, bytes int) error {
 	}
 	p.mu.Lock()
 	now := time.Now()
+	if now.After(p.ends) {
+		p.bytesPerSecond.Store(0)
+	}
 	wait := min(max(p.free.Sub(now), 0), longestPace)
 	p.free = now.Add(wait + time.Duration(bytes)*time.Second/time.Duration(rate))
 	p.mu.Unlock()

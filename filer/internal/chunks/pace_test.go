@@ -27,6 +27,10 @@ func TestPace(t *testing.T) {
 			if took := time.Since(began); took != c.want {
 				t.Errorf("%s: %v, want %v", name, took, c.want)
 			}
+			time.Sleep(paceLasts) // on fake time
+			if err := p.wait(t.Context(), 1000); err != nil || p.bytesPerSecond.Load() != 0 {
+				t.Errorf("%s: the rate outlasts its time: %v", name, err)
+			}
 		})
 	}
 }
