@@ -148,3 +148,18 @@ func TestCompactionInPlaceSurvivesEachFault(t *testing.T) {
 		c.want(50, dataOf(50))
 	}
 }
+
+func TestCompactionInPlaceNeedsNoSpace(t *testing.T) {
+	c := withoutGarbage(t)
+	const large = 1 << 40
+	c.disk.SetCapacity(large)
+	usage, err := c.disk.Usage("/")
+	must(t, err)
+	c.disk.SetCapacity(large - usage.FreeBytes + 32<<10)
+	if _, err := c.Compact(CompactOptions{}); !errors.Is(err, storage.ErrNoSpace) {
+		t.Fatalf("a copy of the log: %v", err)
+	}
+	if _, err := c.Compact(c.orderToFollow()); err != nil || c.Origin().Floor == 0 {
+		t.Errorf("%v, and the origin is %+v", err, c.Origin())
+	}
+}
