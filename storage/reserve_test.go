@@ -30,10 +30,13 @@ func TestFullVolumeStopsByBytes(t *testing.T) {
 	const diskBytes, blobBytes = 16 << 20, 20 << 10
 	disk := vfs.NewMem()
 	disk.SetCapacity(diskBytes)
-	s, v := createTestVolume(t, disk, Config{ReserveForCompaction: true, Now: func() time.Time { return time.Unix(1e9, 0) }})
+	s, err := OpenStore(disk, []Directory{{Path: testDir}}, Config{ReserveForCompaction: true, Now: func() time.Time { return time.Unix(1e9, 0) }})
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer closeStore(t, s)
+	v, err := s.Create(7, "", blob.Placement{}, blob.TTL{})
 	s.CheckSpace()
-	var err error
 	for key := blob.Key(1); err == nil; key++ {
 		err = v.Put(&Needle{Key: key, Cookie: testCookie, Data: payload(uint64(key), blobBytes)})
 	}

@@ -91,10 +91,7 @@ func (p *Pool) fill(layouts []Layout) (data, efficiency float64) {
 // Fits returns how much data fits in a layout.
 func (p *Pool) Fits(l Layout) int64 { return int64(min(p.level(l)*float64(l.Data), unlimited)) }
 
-// Surplus says for each server how far its space exceeds what a layout can use.
-//
-// A server with a surplus must get a piece of every volume, or more of its space stays unused in the end. Among the other servers, any
-// choice costs the same.
+// Surplus says how far the space of a server exceeds what a layout can use. That space stays unused unless the server takes over pieces from others.
 type Surplus struct {
 	OfServer  int64
 	OfMachine int64 // for each piece of the machine's share

@@ -19,7 +19,7 @@ type balancer struct {
 	c         *Controller
 	moving    map[blob.VolumeID]struct{}
 	restUntil time.Time // after a search that has found no move
-	servers   int       // that took data at that time
+	disks     int       // that worked at that time
 }
 
 const (
@@ -45,15 +45,15 @@ func (b *balancer) plan(servers *cluster) {
 	if !servers.promises || servers.growing || b.repairsRun() || len(b.moving) >= servers.mostExpanded() {
 		return
 	}
-	sides := b.sides(servers)
-	if servers.now.Before(b.restUntil) && len(sides) == b.servers {
+	if servers.now.Before(b.restUntil) && servers.disks == b.disks {
 		return
 	}
+	sides := b.sides(servers)
 	for len(b.moving) < servers.mostExpanded() && b.beginMove(servers, sides) {
 	}
 	listed := !slices.ContainsFunc(sides, func(s *side) bool { return s.presence == unknown })
 	if len(b.moving) == 0 && listed {
-		b.restUntil, b.servers = servers.now.Add(balancerRestPulses*b.c.term.Cfg.Pulse), len(sides)
+		b.restUntil, b.disks = servers.now.Add(balancerRestPulses*b.c.term.Cfg.Pulse), servers.disks
 	}
 }
 
@@ -84,16 +84,16 @@ func (b *balancer) repairsRun() bool {
 
 // sides returns the servers that take data.
 func (b *balancer) sides(servers *cluster) (sides []*side) {
-	p := b.c.term.DefaultPlacement()
-	_, taking, _ := servers.pool(servers.finalBytes)
+	p, claims := b.c.term.DefaultPlacement(), b.c.term.Ledger.Sum()
+	finalBytes := func(s *server) int64 { return s.room.With(claims[string(s.name)]).Final() }
+	pool, taking, _ := servers.pool(finalBytes)
 	schemes := servers.schemesFor(p)
 	first := slices.IndexFunc(schemes, func(s state.Scheme) bool { return s.Shards() <= len(taking) })
 	if first < 0 {
 		return nil
 	}
-	surplus := servers.surplus(servers.layoutOf(schemes[first], p))
-	for _, s := range taking {
-		sides = append(sides, &side{server: s, final: servers.finalBytes(s), surplus: surplus[s.name]})
+	for i, surplus := range pool.Surpluses(servers.layoutOf(schemes[first], p)) {
+		sides = append(sides, &side{server: taking[i], final: finalBytes(taking[i]), surplus: surplus})
 	}
 	for id := range b.moving {
 		f := b.c.gather(servers, id)

@@ -3,7 +3,6 @@ package erasure
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 
 	"weed/internal/blob"
@@ -54,10 +53,8 @@ type cluster struct {
 	// tight says that the space for new copies is nearly used up. Encodings then get half of each busy disk, instead of an eighth.
 	// refusing says that none is left.
 	tight, refusing bool
-	intake          int64        // the bytes of new blobs that fit as copies
-	volumeBytes     int64        // the mean size at which a volume is full
-	claims          space.Claims // of all jobs, when the round began
-	surpluses       sync.Map     // see surplus
+	intake          int64 // the bytes of new blobs that fit as copies
+	volumeBytes     int64 // the mean size at which a volume is full
 
 	now              time.Time
 	flag             state.Policy

@@ -69,7 +69,7 @@ func (c *Controller) survey() *cluster {
 	}
 	now.depleted = now.depleted || t.Tree.AnyAbsent() || c.disksMissing()
 	now.servers = slices.SortedFunc(maps.Values(now.byName), func(a, b *server) int { return cmp.Compare(a.name, b.name) })
-	now.claims, now.turns = t.Ledger.Sum(), now.mostTurns()
+	now.turns = now.mostTurns()
 	now.measureIntake(t.DefaultPlacement().Copies())
 	return now
 }

@@ -164,8 +164,8 @@ func (f *facts) placeAmong(scheme state.Scheme, offered []*server) ([]state.Serv
 		if !f.machinesMayHold(scheme, among) {
 			continue
 		}
-		for _, prefers := range []preference{f.preferSurplus(scheme), noPreference} {
-			holders := f.spread(scheme, among, prefers)
+		for _, membersFirst := range []bool{true, false} {
+			holders := f.spread(scheme, among, membersFirst)
 			if slices.ContainsFunc(holders, func(name state.ServerID) bool { return f.server(name).presence != ready }) {
 				return nil, errNotReady
 			} else if holders != nil {
@@ -182,9 +182,9 @@ func (f *facts) placeAmong(scheme state.Scheme, offered []*server) ([]state.Serv
 
 // spread picks one holder after the other, and returns nil if that breaks the rule for machines, racks and data centers. Members get data shards,
 // so that they read those from their own disks.
-func (f *facts) spread(scheme state.Scheme, among []*server, prefers preference) (holders []state.ServerID) {
+func (f *facts) spread(scheme state.Scheme, among []*server, membersFirst bool) (holders []state.ServerID) {
 	for len(holders) < scheme.Shards() {
-		best := f.best(among, holders, prefers, func(s *server) bool {
+		best := f.best(among, holders, membersFirst, func(s *server) bool {
 			return !slices.Contains(holders, s.name) && f.excess(scheme, append(slices.Clone(holders), s.name)) == 0
 		})
 		if best == nil {
@@ -194,29 +194,6 @@ func (f *facts) spread(scheme state.Scheme, among []*server, prefers preference)
 	}
 	slices.SortStableFunc(holders, func(a, b state.ServerID) int { return firstIf(f.isMember(a), f.isMember(b)) })
 	return holders
-}
-
-// A preference is higher for the servers that should rather get a shard.
-type preference func(*server) int
-
-func noPreference(*server) int { return 0 }
-
-func (f *facts) preferMembers(s *server) int {
-	if f.isMember(s.name) {
-		return 1
-	}
-	return 0
-}
-
-// preferSurplus prefers the servers whose space stays unused unless they get a shard of every volume, and then the members.
-func (f *facts) preferSurplus(scheme state.Scheme) preference {
-	surplus, margin := f.surplus(f.layoutOf(scheme, f.volume.Asked())), -f.nextShardBytes(scheme)
-	return func(s *server) int {
-		if of, counted := surplus[s.name]; counted {
-			return 2*of.Rank(margin) + f.preferMembers(s)
-		}
-		return f.preferMembers(s)
-	}
 }
 
 // firstIf orders true before false.
@@ -231,7 +208,7 @@ func firstIf(a, b bool) int {
 }
 
 // best returns the best server for one more shard beside some holders, among the servers that suit. It returns nil if none suits.
-func (f *facts) best(among []*server, holders []state.ServerID, prefers preference, suits func(*server) bool) (best *server) {
+func (f *facts) best(among []*server, holders []state.ServerID, membersFirst bool, suits func(*server) bool) (best *server) {
 	centers, racks := f.tally(holders)
 	var machines map[machine]int
 	if f.machines != nil {
@@ -240,7 +217,7 @@ func (f *facts) best(among []*server, holders []state.ServerID, prefers preferen
 	for _, s := range among {
 		if (best == nil || cmp.Or(
 			firstIf(!slices.Contains(f.memory.avoid, s.name), !slices.Contains(f.memory.avoid, best.name)),
-			cmp.Compare(prefers(best), prefers(s)),
+			firstIf(membersFirst && f.isMember(s.name), membersFirst && f.isMember(best.name)),
 			cmp.Compare(centers[place{dataCenter: s.dataCenter}], centers[place{dataCenter: best.dataCenter}]),
 			cmp.Compare(racks[place{s.dataCenter, s.rack}], racks[place{best.dataCenter, best.rack}]),
 			cmp.Compare(machines[s.machineOf()], machines[best.machineOf()]),
@@ -325,7 +302,7 @@ func (f *facts) movedTo(code *state.Code, number int) *server {
 			return f.server(s.on)
 		}
 	}
-	return f.best(f.servers, others, noPreference, improves)
+	return f.best(f.servers, others, false, improves)
 }
 
 // target returns the server on which a shard is to be built, nil if there is none.
@@ -335,10 +312,7 @@ func (f *facts) target(code *state.Code, number int) *server {
 		return to
 	}
 	whole := f.condition(code, number) == intact
-	others, prefers := slices.Delete(slices.Clone(code.Holders), number, number+1), preference(noPreference)
-	if number < code.Scheme.Data {
-		prefers = f.preferMembers
-	}
+	others := slices.Delete(slices.Clone(code.Holders), number, number+1)
 	for _, inReserve := range []bool{false, true} { // a repair uses the reserve of a disk only if no other disk has space
 		suits := func(s *server) bool {
 			return (inReserve || f.room(s).Takes(int64(f.shardBytes(code)))) && f.mayTake(code, number, s)
@@ -346,7 +320,7 @@ func (f *facts) target(code *state.Code, number int) *server {
 		if !whole && suits(holder) && !slices.Contains(f.memory.avoid, holder.name) {
 			return holder // the members need not learn a new holder
 		}
-		if to := f.best(f.servers, others, prefers, func(s *server) bool { return (!whole || s != holder) && suits(s) }); to != nil {
+		if to := f.best(f.servers, others, number < code.Scheme.Data, func(s *server) bool { return (!whole || s != holder) && suits(s) }); to != nil {
 			return to
 		}
 	}

@@ -136,23 +136,6 @@ func (c *cluster) pool(free func(*server) int64) (p space.Pool, servers []*serve
 	return p, servers, len(numbers)
 }
 
-// finalBytes returns what a server can take when the jobs of this moment have ended.
-func (c *cluster) finalBytes(s *server) int64 { return s.room.With(c.claims[string(s.name)]).Final() }
-
-// surplus returns the surplus of the servers that take data. It is computed once for each layout and round.
-func (c *cluster) surplus(l space.Layout) map[state.ServerID]space.Surplus {
-	if known, ok := c.surpluses.Load(l); ok {
-		return known.(map[state.ServerID]space.Surplus)
-	}
-	pool, servers, _ := c.pool(c.finalBytes)
-	all := make(map[state.ServerID]space.Surplus, len(servers))
-	for i, of := range pool.Surpluses(l) {
-		all[servers[i].name] = of
-	}
-	c.surpluses.Store(l, all)
-	return all
-}
-
 // gainBytes returns the data whose space the volume's next steps free: the garbage of a coded volume, or else all of it.
 func (f *facts) gainBytes() uint64 {
 	if f.first(func(m *member) bool { return m.Code == 0 }) == nil {
