@@ -1,7 +1,6 @@
 package group
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -84,11 +83,16 @@ func TestAllMembersShrinkOnceTheGroupIsWhole(t *testing.T) {
 func TestOneMemberHasTheTurn(t *testing.T) {
 	members := startMembers(t, 3)
 	awaitWhole(t, members)
-	await(t, "one member has the turn, and keeps it", func() error {
-		if !members[0].replica().takeTurn(t.Context()) {
-			return errors.New("the first member is refused")
+	await(t, "the first member gets the turn, and the others are refused for that reason", func() error {
+		if err := members[0].replica().raft.TakeTurn(t.Context()); err != nil {
+			return err
 		}
-		return is(!members[1].replica().takeTurn(t.Context()) && !members[2].replica().takeTurn(t.Context()) && members[0].replica().takeTurn(t.Context()))
+		for _, m := range members[1:] {
+			if err := m.replica().raft.TakeTurn(t.Context()); err == nil || !strings.Contains(err.Error(), "another member has the turn") {
+				return fmt.Errorf("%s gets the response %v", m.cfg.Address, err)
+			}
+		}
+		return nil
 	})
 	await(t, "the turn passes on", func() error { return is(members[1].replica().takeTurn(t.Context())) })
 }
