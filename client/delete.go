@@ -49,12 +49,13 @@ type DeleteResult struct {
 }
 
 const (
-	deletesPerServer = 4
-	deletesAtOnce    = 32
+	// deletesPerServer share a sync. More would make the reads of other clients wait long for a spinning disk.
+	deletesPerServer = 16
+	deletesAtOnce    = 64
 )
 
 // DeleteMany deletes many blobs and returns what became of each, in the order of fids. Volume servers work in
-// parallel, each on a few blobs at a time.
+// parallel, each on a few blobs at a time, in the order of fids.
 func (c *Client) DeleteMany(ctx context.Context, fids []string) []DeleteResult {
 	results := make([]DeleteResult, len(fids))
 	groups := c.groupByServer(ctx, fids, results)

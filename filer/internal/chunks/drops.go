@@ -3,8 +3,8 @@ package chunks
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,9 +35,16 @@ type dropper struct {
 	deleted, failed, waiting, swept atomic.Int64
 	sweeping                        atomic.Bool
 
-	mu       sync.Mutex
-	missing  map[blob.FileID]time.Time // when each chunk was first found missing
+	// Only the goroutine of run uses these.
+	passes   int
+	missing  map[blob.FileID]missing
 	backoffs map[blob.VolumeID]backoff // volumes on which a deletion failed
+}
+
+// missing is what is known about a chunk that a volume did not have.
+type missing struct {
+	since time.Time
+	pass  int // the last pass that has met the chunk's drop
 }
 
 // backoff is the time during which a volume gets no delete requests.
@@ -47,7 +54,7 @@ type backoff struct {
 }
 
 func newDropper(s *Store) *dropper {
-	return &dropper{owner: s, wake: make(chan struct{}, 1), sweep: make(chan struct{}, 1), missing: make(map[blob.FileID]time.Time),
+	return &dropper{owner: s, wake: make(chan struct{}, 1), sweep: make(chan struct{}, 1), missing: make(map[blob.FileID]missing),
 		backoffs: make(map[blob.VolumeID]backoff)}
 }
 
@@ -99,34 +106,24 @@ func (d *dropper) run(ctx context.Context) {
 
 // pass goes over all drops once, and returns how many are left.
 func (d *dropper) pass(ctx context.Context) (left int, err error) {
-	for after := ""; ; {
-		list, err := d.owner.cfg.Store.Drops(ctx, after, dropBatch)
+	d.passes++
+	for after, more := "", true; more; {
+		b, err := d.gather(ctx, after)
 		if err != nil {
 			return left, err
 		}
-		if len(list) == 0 {
-			break
-		}
-		after = list[len(list)-1].ID
-		free, err := d.notHeld(ctx, list)
-		if err != nil {
-			return left, err
-		}
-		n, err := d.deleteBatch(ctx, free)
-		left += n + len(list) - len(free)
-		if err != nil {
-			return left, err
-		}
-		if len(free) < dropBatch {
-			break
+		after, more, left = b.last, len(b.chunks) >= maxBacklog, left+b.held
+		sortForDisks(b.chunks)
+		for batch := range slices.Chunk(b.chunks, dropBatch) {
+			n, err := d.deleteBatch(ctx, batch)
+			if left += n; err != nil {
+				return left, err
+			}
 		}
 	}
 	d.waiting.Store(int64(left))
-	if left == 0 {
-		d.mu.Lock()
-		clear(d.missing)
-		d.mu.Unlock()
-	}
+	// Another filer has confirmed the missing chunks that this pass has not met. They must not fill the map.
+	maps.DeleteFunc(d.missing, func(_ blob.FileID, m missing) bool { return m.pass != d.passes })
 	return left, nil
 }
 
@@ -144,18 +141,16 @@ func (d *dropper) notHeld(ctx context.Context, list []store.Drop) ([]store.Drop,
 }
 
 // deleteBatch deletes the chunks of a batch that no read holds, and confirms the deletions to the store. It returns how many drops are left.
-func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int, err error) {
+func (d *dropper) deleteBatch(ctx context.Context, list []doomed) (left int, err error) {
 	byFID := make(map[blob.FileID][]store.Drop, len(list))
 	var done []store.Drop
 	all := make([]string, 0, len(list))
 	for _, drop := range list {
-		id, err := blob.ParseFileID(drop.FID)
-		if err != nil {
-			d.owner.cfg.Log.Error("a pending deletion has no fid and is skipped", "fid", drop.FID)
-			done = append(done, drop)
+		if drop.malformed {
+			done = append(done, drop.Drop)
 			continue
 		}
-		byFID[id], all = append(byFID[id], drop), append(all, drop.FID)
+		byFID[drop.id], all = append(byFID[drop.id], drop.Drop), append(all, drop.FID)
 	}
 	held, err := d.owner.beingRead(ctx, all)
 	if err != nil {
@@ -168,22 +163,22 @@ func (d *dropper) deleteBatch(ctx context.Context, list []store.Drop) (left int,
 	}
 	ids, fids := make([]blob.FileID, 0, len(byFID)), make([]string, 0, len(byFID))
 	now := time.Now()
-	for id, drops := range byFID {
+	for _, id := range slices.SortedFunc(maps.Keys(byFID), compareFIDs) {
 		if d.mayAsk(id, now) {
 			ids, fids = append(ids, id), append(fids, id.String())
 		} else {
-			left += len(drops)
+			left += len(byFID[id])
 		}
 	}
 	var last error
 	for i, r := range d.owner.cfg.Client.DeleteMany(ctx, fids) {
-		missing := errors.Is(r.Err, client.ErrNotFound)
-		d.noteResult(ids[i].Volume, r.Err == nil || missing)
+		isMissing := errors.Is(r.Err, client.ErrNotFound)
+		d.noteResult(ids[i].Volume, r.Err == nil || isMissing)
 		switch {
-		case r.Err == nil, missing && d.stayedMissing(ids[i]):
+		case r.Err == nil, isMissing && d.stayedMissing(ids[i]):
 			done = append(done, byFID[ids[i]]...)
 			continue
-		case !missing:
+		case !isMissing:
 			d.failed.Add(1)
 			last = r.Err
 		}
@@ -205,19 +200,15 @@ const maxMissing = 100_000
 
 // mayAsk reports whether it is time to delete a chunk. The volume must not be in backoff. A missing chunk must have been missing for MissingGrace.
 func (d *dropper) mayAsk(id blob.FileID, now time.Time) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if now.Before(d.backoffs[id.Volume].until) {
-		return false
+	m, isMissing := d.missing[id]
+	if isMissing {
+		d.missing[id] = missing{m.since, d.passes}
 	}
-	first, missing := d.missing[id]
-	return !missing || now.Sub(first) >= d.owner.cfg.MissingGrace
+	return !now.Before(d.backoffs[id.Volume].until) && (!isMissing || now.Sub(m.since) >= d.owner.cfg.MissingGrace)
 }
 
 // noteResult records whether a deletion on a volume succeeded. Each failure doubles the volume's backoff, up to dropMaxDelay.
 func (d *dropper) noteResult(id blob.VolumeID, succeeded bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
 	r, known := d.backoffs[id]
 	switch now := time.Now(); {
 	case succeeded:
@@ -231,13 +222,11 @@ func (d *dropper) noteResult(id blob.VolumeID, succeeded bool) {
 // stayedMissing reports whether a chunk has been missing for MissingGrace. Before that, an interrupted upload of the chunk may still be in flight.
 func (d *dropper) stayedMissing(id blob.FileID) bool {
 	now := time.Now()
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	first, seen := d.missing[id]
+	m, seen := d.missing[id]
 	switch {
 	case !seen && len(d.missing) < maxMissing:
-		d.missing[id] = now
-	case seen && now.Sub(first) >= d.owner.cfg.MissingGrace:
+		d.missing[id] = missing{now, d.passes}
+	case seen && now.Sub(m.since) >= d.owner.cfg.MissingGrace:
 		delete(d.missing, id)
 		return true
 	}
