@@ -257,6 +257,11 @@ $(STORES)/bin/minio:
 scale: build ## [Speed] measure masters with up to 10,000 simulated volume servers
 	$(GO) run ./tools/scale -weed $(BIN) $(SCALEFLAGS)
 
+# make scale-objects BENCHFLAGS='-only=scale-names -millions=1'
+.PHONY: scale-objects
+scale-objects: build ## [Speed] measure a store with 50 million objects, and a volume server with 200 million blobs; needs root and 40 GB of disk
+	$(GO) run ./tools/bench -weed $(BIN) -only=scale-names,scale-upkeep,scale-blobs $(BENCHFLAGS)
+
 # make bench-compare OLD=../before/weed
 NEW ?= $(BIN)
 

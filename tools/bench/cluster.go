@@ -58,9 +58,10 @@ func (b *bench) join(c *cluster, machines ...*machine) error {
 }
 
 // startCluster runs an empty cluster, and waits until all members vote.
-func (b *bench) startCluster() (*cluster, error) {
+func (b *bench) startCluster(flags ...string) (*cluster, error) {
 	c, err := b.newCluster()
 	if err == nil {
+		c.flags = flags
 		err = b.join(c, c.machines...)
 	}
 	if err == nil {
@@ -121,15 +122,17 @@ func (c *cluster) gateways() (all []*gateway) {
 }
 
 // metric returns one series of the master's /metrics; 0 if the series is missing.
-func (m *machine) metric(series string) (float64, error) {
-	resp, err := http.Get("http://" + m.master + "/metrics") //nolint:noctx // loopback
+func (m *machine) metric(series string) (float64, error) { return metricAt(m.master, series) }
+
+func metricAt(addr, series string) (float64, error) {
+	resp, err := http.Get("http://" + addr + "/metrics") //nolint:noctx // loopback
 	if err != nil {
 		return 0, err
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("metrics of %s: %s: %s", m.master, resp.Status, text)
+		err = fmt.Errorf("metrics of %s: %s: %s", addr, resp.Status, text)
 	}
 	return figure(text, `(?m)^`+regexp.QuoteMeta(series)+` (\S+)`), err
 }
@@ -210,11 +213,11 @@ func (b *bench) spreadLoad(r s3Requests, gateways, servers []*gateway) (cost, pe
 
 // cpuOfCluster compares the processor time of three machines with one machine, in turns.
 func (b *bench) cpuOfCluster() error {
-	g, err := b.startS3(filepath.Join(b.dir, "alone"))
+	g, err := b.startS3(filepath.Join(b.dir, "alone"), beyondBudget)
 	if err != nil {
 		return err
 	}
-	c, err := b.startCluster()
+	c, err := b.startCluster(beyondBudget)
 	if err != nil {
 		return err
 	}

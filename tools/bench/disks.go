@@ -71,7 +71,7 @@ func startDisks(b *bench) (*gateway, error) {
 	}
 	return b.startWithBucket(s3, "AWS_ACCESS_KEY_ID="+s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3Key.Secret, b.weed, "server",
 		fmt.Sprintf("-disks=%s/disks/d{1...%d}", b.dir, benchDisks), "-disks.sameDevice", "-s3", "-s3.port="+port(s3),
-		fmt.Sprint("-master.port=", masters), fmt.Sprint("-volume.port=", volumes), "-volume.max=100")
+		fmt.Sprint("-master.port=", masters), fmt.Sprint("-volume.port=", volumes), "-volume.max=100", beyondBudget)
 }
 
 // objectRates writes the bodies over 16 connections and reads them back. It returns the requests per second.

@@ -12,7 +12,7 @@
 // It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. A single server
 // is compared with MinIO, Garage and SeaweedFS. The parts objects, stream and memory run in namespaces of their own, and need unshare,
 // ip and mount. The first two also need MinIO. The parts spinning* model disks with tools/slowdisk. They need root, FUSE, loop
-// devices and mkfs.ext4, and run from the root of the repository.
+// devices and mkfs.ext4, and run from the root of the repository. The parts scale-* need the same, and control groups.
 package main
 
 import (
@@ -39,9 +39,11 @@ type bench struct {
 	rounds   int
 	blobs    int // of the random read
 	children []*process
-	entries  int // of the large bucket
-	names    int // of the largest metadata store
-	largeMB  int // of the object of one stream
+	entries  int    // of the large bucket
+	names    int    // of the largest metadata store
+	millions string // replaces the sizes of the scale parts
+	memoryMB int    // of a store in scale-names
+	largeMB  int    // of the object of one stream
 	failed   int
 	rows     rows // for the manual
 
@@ -78,6 +80,9 @@ var parts = []part{
 	asRoot("spinning-survive", isolatedBench.spinningSurvive),
 	isolated("flash-survive", isolatedBench.flashSurvive),
 	asRoot("spinning-metadata", isolatedBench.spinningMetadata),
+	{"small-puts", (*bench).smallPuts},
+	isolated("small-space", isolatedBench.smallSpace),
+	asRoot("spinning-deletion", isolatedBench.massDeletion),
 	{"growth", (*bench).growEmbedded},
 	{"postgres-growth", (*bench).growPostgres},
 }
@@ -95,7 +100,7 @@ func main() {
 
 func run() (err error) {
 	b := &bench{rows: rows{}}
-	only := flag.String("only", "", "comma list of parts to run; all by default")
+	only := flag.String("only", "", "comma list of parts to run; all but scale-names, scale-upkeep and scale-blobs by default")
 	dir := flag.String("dir", "", "scratch directory on the disk to measure; a new temporary one by default")
 	flag.StringVar(&b.weed, "weed", "./weed", "the binary to measure")
 	flag.DurationVar(&b.duration, "duration", 5*time.Second, "how long each load lasts")
@@ -103,6 +108,8 @@ func run() (err error) {
 	flag.IntVar(&b.blobs, "blobs", 200_000, "blobs of the random read")
 	flag.IntVar(&b.entries, "entries", 1_000_000, "objects of the large bucket")
 	flag.IntVar(&b.names, "names", 10_000_000, "objects of the largest metadata store; it is measured at a tenth of that, too")
+	flag.StringVar(&b.millions, "millions", "", "comma list of the sizes at which the parts scale-* measure, in millions; each has two sizes by default")
+	flag.IntVar(&b.memoryMB, "memoryMB", 2048, "MiB of memory and page cache that the store of scale-names gets")
 	flag.IntVar(&b.largeMB, "largeMB", 1024, "MiB of the object of one stream; a round with objects of 16 MiB moves half of that")
 	flag.StringVar(&b.garage, "garage", "garage", "the binary of Garage, which a single server is compared with")
 	flag.StringVar(&b.minio, "minio", "minio", "the binary of MinIO, which a single server is compared with")
@@ -118,13 +125,16 @@ func run() (err error) {
 		}
 		*only = cmp.Or(*only, pageParts)
 	}
+	if *only != "" {
+		parts = append(parts, scaleParts...)
+	}
 	if b.against != "" {
 		parts = []part{{"s3", (*bench).compareS3}, {"volumes", (*bench).compare}}
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	b.ctx = ctx
-	if _, err := exec.LookPath("wrk"); err != nil {
+	if _, err := exec.LookPath("wrk"); err != nil && !strings.HasPrefix(*only, "scale-") {
 		return fmt.Errorf("wrk is needed: apt-get install wrk")
 	}
 	if b.dir, err = os.MkdirTemp(*dir, "weed-bench-"); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 // pageParts are the parts whose figures are in docs/performance.md.
-const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,memory,spinning,spinning-four,spinning-background,spinning-survive,flash-survive,spinning-metadata,growth,postgres-growth"
+const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,memory,spinning,spinning-four,spinning-background,spinning-survive,flash-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
 
 // rows are the rows of the manual's tables that a run has measured. The key is the text of a row's first cell.
 type rows map[string][]string
@@ -68,8 +68,8 @@ func (m measurement) fill(page string, exact bool) (string, error) {
 			end++
 		}
 		table := lines[i+1 : end]
-		// The modelled disks need root, so even a whole run may lack their table.
-		needed := m.whole && (len(table) == 0 || cellsOf(table[0])[0] != coldSmall)
+		// The modelled disks need root, so even a whole run may lack their table. The large stores have a run of their own.
+		needed := m.whole && (len(table) == 0 || !slices.Contains([]string{coldSmall, namesSize, upkeepCheck, blobMemory}, cellsOf(table[0])[0]))
 		if !needed && !slices.ContainsFunc(table, func(line string) bool { return m.rows[cellsOf(line)[0]] != nil }) {
 			continue
 		}

@@ -51,12 +51,9 @@ func (b *bench) start(addr, name string, args ...string) (*process, error) {
 		defer close(p.done)
 		_ = p.cmd.Wait() // its end is what counts
 	}()
-	return p, b.wait(func() error {
-		select {
-		case <-p.done:
-			text, _ := os.ReadFile(p.log)
-			return permanent{fmt.Errorf("%s ended: %s", name, text)}
-		default:
+	return p, b.waitFor(time.Minute, func() error {
+		if err := p.ended(); err != nil {
+			return err
 		}
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
@@ -64,6 +61,30 @@ func (b *bench) start(addr, name string, args ...string) (*process, error) {
 		}
 		return err
 	})
+}
+
+// ended returns a permanent error with the log of a process that has ended, and otherwise nil.
+func (p *process) ended() error {
+	select {
+	case <-p.done:
+		text, _ := os.ReadFile(p.log)
+		return permanent{fmt.Errorf("%s ended: %s", p.cmd.Args[0], text)}
+	default:
+		return nil
+	}
+}
+
+// kill ends a process as a crash does, and waits for it.
+func (p *process) kill() {
+	_ = p.cmd.Process.Kill() // it may have ended by itself
+	<-p.done
+}
+
+// cpuOfEndedChildren returns the user and system time of all programs that the bench has run to their end.
+func cpuOfEndedChildren() time.Duration {
+	var used syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_CHILDREN, &used) // the arguments are valid
+	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
 // stop ends a process and waits for it.

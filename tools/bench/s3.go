@@ -57,13 +57,18 @@ func newMachine(dir string) (*machine, error) {
 
 // startMachine waits only for the master's port, because the gateway of a cluster needs the other machines.
 func (b *bench) startMachine(m *machine, flags ...string) (err error) {
-	m.process, err = b.start(m.master, "env", append([]string{"AWS_ACCESS_KEY_ID=" + s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3Key.Secret,
-		b.weed, "server", "-dir=" + m.dir, "-s3", "-s3.buckets=" + s3Bucket, "-volume.max=100",
-		"-s3.port=" + port(m.s3), "-master.port=" + port(m.master), "-volume.port=" + port(m.volume)}, flags...)...)
+	m.process, err = b.start(m.master, "env", append(b.machineCommand(m), flags...)...)
 	if err == nil {
 		m.addr = m.s3
 	}
 	return err
+}
+
+// machineCommand returns the arguments of env that run a machine.
+func (b *bench) machineCommand(m *machine) []string {
+	return []string{"AWS_ACCESS_KEY_ID=" + s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3Key.Secret,
+		b.weed, "server", "-dir=" + m.dir, "-s3", "-s3.buckets=" + s3Bucket, "-volume.max=100",
+		"-s3.port=" + port(m.s3), "-master.port=" + port(m.master), "-volume.port=" + port(m.volume)}
 }
 
 // waitReady waits until each gateway has stored the object "ready".

@@ -84,7 +84,7 @@ func (b isolatedBench) onSlowDisks(count int, measure func(slowDisks) error, fla
 		if err := b.startModel(d, model, flags); err != nil {
 			return err
 		}
-		if err := d.attach(); err != nil {
+		if err := d.attach("1"); err != nil {
 			return err
 		}
 	}
@@ -102,11 +102,15 @@ func (isolatedBench) retry(step func() error) (err error) {
 	return err
 }
 
+// makeImage creates a file with an empty ext4. Lazy inode tables would be written in the background, during the measurement.
+func makeImage(image string) error {
+	return errors.Join(command("truncate", "-s", strconv.Itoa(slowDiskBytes), image),
+		command("mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=1", image))
+}
+
 func (b isolatedBench) startModel(d *slowDisk, model string, flags []string) error {
 	image := d.dir + ".image"
-	// Lazy inode tables would be written in the background, during the measurement.
-	if err := errors.Join(command("truncate", "-s", strconv.Itoa(slowDiskBytes), image),
-		command("mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=1", image)); err != nil {
+	if err := makeImage(image); err != nil {
 		return err
 	}
 	cmd := exec.Command(model, append(slices.Clone(flags), image, d.control)...)
@@ -127,7 +131,8 @@ func (b isolatedBench) startModel(d *slowDisk, model string, flags []string) err
 	return nil
 }
 
-func (d *slowDisk) attach() error {
+// attach mounts the file "disk" of the control directory. rotational is "1" for a disk that spins, and otherwise "0".
+func (d *slowDisk) attach(rotational string) error {
 	loop, err := exec.Command("losetup", "--find", "--show", "--direct-io=on", filepath.Join(d.control, "disk")).Output()
 	if err != nil {
 		return fmt.Errorf("losetup: %w", err)
@@ -136,7 +141,7 @@ func (d *slowDisk) attach() error {
 	d.undo = append(d.undo, func() error { return command("losetup", "--detach", d.loop) })
 	// A loop device keeps the settings of its last user, so the old values are restored at the end. The read-ahead comes last, because
 	// Linux raises it when a device begins to spin.
-	settings := [][2]string{{"rotational", "1"}, {"read_ahead_kb", cmp.Or(os.Getenv(readAheadEnv), "128")}}
+	settings := [][2]string{{"rotational", rotational}, {"read_ahead_kb", cmp.Or(os.Getenv(readAheadEnv), "128")}}
 	set := func(settings [][2]string) (err error) {
 		for _, s := range settings {
 			err = errors.Join(err, os.WriteFile(d.queueFile(s[0]), []byte(s[1]), 0))

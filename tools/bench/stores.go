@@ -88,7 +88,7 @@ func objectCosts(g *gateway, prefix string, bodies []s3Body) (put, get float64, 
 
 // startStores runs weed, and each other store that is installed, as one process with the bench's key and bucket.
 func (b *bench) startStores() ([]*gateway, error) {
-	ours, err := b.startS3(filepath.Join(b.dir, "stores-weed"))
+	ours, err := b.startS3(filepath.Join(b.dir, "stores-weed"), beyondBudget)
 	if err != nil {
 		return nil, err
 	}

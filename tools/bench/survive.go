@@ -45,7 +45,8 @@ const inlineObjects, inlineBytes, metadataMemory = 100_000, 2 << 10, 256 << 20
 // spinningMetadata measures requests whose metadata has outgrown the memory. One store has none, then one and then two of its three
 // copies on the machine's own disk.
 func (b isolatedBench) spinningMetadata() error {
-	m, err := b.machineOfDisks()
+	const allInline = "-filer.inlineMB=1024"
+	m, err := b.machineOfDisks(allInline)
 	if err != nil {
 		return err
 	}
@@ -63,7 +64,7 @@ func (b isolatedBench) spinningMetadata() error {
 		jobs = append(jobs, func() error {
 			if s.name = fmt.Sprint(ssds, " SSDs"); ssds > 0 {
 				fast = append(fast, filepath.Join(b.dir, fmt.Sprint("ssd", ssds)))
-				m.flags = []string{"-disks.metadata=" + strings.Join(fast, ","), "-disks.sameDevice"}
+				m.flags = []string{"-disks.metadata=" + strings.Join(fast, ","), "-disks.sameDevice", allInline}
 			}
 			return s.disks.undelayed(func() error { return m.moveMetadata(s, fast, group) })
 		}, s.coldMetadata)
