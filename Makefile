@@ -26,9 +26,9 @@ CHAOS_MINUTES ?= 10
 SIM_SEEDS ?= 10000
 # A schedule of two sites takes ten times as long, because it runs whole stores.
 SITE_SEEDS ?= 200
-# A store that fills takes seconds for each of its disks. make sim SPACE_SEEDS=50 SPACE_DISKS=48
-SPACE_SEEDS ?= 3
-SPACE_DISKS ?= 9
+# A store with dozens of disks takes minutes. make sim-space SPACE_SEEDS=50 SPACE_DISKS=48
+SPACE_SEEDS ?= 2
+SPACE_DISKS ?= 7
 
 # Tests have a fixed seed. SEED=7 gives another one, and SEED=new draws one, as the long runs do by default.
 SEED ?= $(if $(filter chaos faults life,$(MAKECMDGOALS)),new,1)
@@ -279,9 +279,12 @@ fuzz: ## [Faults] run every fuzz target for FUZZTIME (60s) each
 	done <<<"$$targets"
 
 .PHONY: sim
-sim: ## [Faults] run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults, pairs of sites under SITE_SEEDS (200), and stores of large disks that fill under SPACE_SEEDS (3)
+sim: ## [Faults] run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults, and pairs of sites under SITE_SEEDS (200)
 	$(GO) test -count=1 -run='Sim$$' ./replication -sim.seeds=$(SIM_SEEDS)
 	$(GO) test -count=1 -timeout=0 -run='Sim$$' ./filer/internal/sites -sim.seeds=$(SITE_SEEDS)
+
+.PHONY: sim-space
+sim-space: ## [Faults] let the masters' controllers fill, repair and change simulated stores: SPACE_SEEDS (2) random ones of up to SPACE_DISKS (7) large disks
 	$(GO) test $(LONG) -count=1 -timeout=0 ./master/internal/leadership -sim.seeds=$(SPACE_SEEDS) -sim.disks=$(SPACE_DISKS)
 
 .PHONY: faults

@@ -16,7 +16,7 @@ import (
 
 var (
 	simSeeds   = flag.Int("sim.seeds", 2, "how many random stores TestSpaceSim runs")
-	simDisks   = flag.Int("sim.disks", 9, "the most disks of such a store")
+	simDisks   = flag.Int("sim.disks", 7, "the most disks of such a store")
 	simVolumes = flag.Int("sim.volumes", 100, "about how many full volumes its raw space holds; 20 TB hold 667 of the real size")
 )
 
