@@ -32,7 +32,7 @@ func newRestore() *cobra.Command {
 		Use:   "restore [flags]",
 		Short: "Restore a point of a backup, or one bucket or path of it.",
 		Long: "Restore a point that \"weed backup -all\" has saved. -dir restores it into an empty directory for one \"weed server\". -master restores it into a " +
-			"running cluster that is empty. File ids, versions, locks, users and keys are what they were.\n\n" +
+			"running cluster that is empty, with the copies, the erasure coding and the -survive of the saved store. File ids, versions, locks, users and keys are what they were.\n\n" +
 			"-bucket or -path copies a part into a running store, and replaces nothing without -overwrite. The same command goes on after an interruption.",
 		Example: "weed restore -from=/mnt/backup -dir=/data -secretFile=cluster.secret\nweed restore -from=/mnt/backup -at=2026-03-01 -bucket=photos -as=photos-march",
 		Args:    cli.NoArgs,
@@ -106,7 +106,10 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 	defer func() { warnOfTarget(cmd, target.TakeWarnings(r.Target)) }()
 	steps := &cli.Steps{W: cmd.ErrOrStderr()}
 	opts.Progress = steps.At
-	s := &backup.Source{Repo: r, Pace: opts.Pace}
+	s := &backup.Source{Repo: r, Pace: opts.Pace, Warn: func(text string) {
+		steps.End()
+		warnOfBackup(cmd, text)
+	}}
 	if s.Point, err = r.Find(cmd.Context(), at); err != nil {
 		return err
 	}
@@ -130,7 +133,7 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 		})
 	default:
 		if err = withCluster(&f.masters, func(c *backup.Cluster) error { return s.RestoreCluster(cmd.Context(), c) }); err == nil {
-			text = describeRestore(s.Point) + "The masters add the other copies of the volumes now: weed status shows the progress.\n"
+			text = describeRestore(s.Point)
 		}
 	}
 	steps.End()
@@ -154,6 +157,10 @@ func (f *restoreFlags) intoDir(cmd *cobra.Command, s *backup.Source) (string, er
 		start += " -secretFile=" + cli.ForShell(cmp.Or(file, "FILE"))
 	}
 	text := describeRestore(s.Point) + "Every volume has one copy now. Start the store with:\n  " + start + "\n"
+	if losses := s.Point.Masters.Survive; losses > 0 {
+		text += fmt.Sprintf("Warning: the saved store had -survive=%d, and this directory survives no lost disk. To keep the promise, "+
+			"start an empty store with -disks, and restore into it with -master.\n", losses)
+	}
 	for i := 1; i < len(s.Point.Stores); i++ {
 		text += "The point has another metadata store. Start it with: weed filer -dir=" + cli.ForShell(s.StoreDir(f.dir, i)) + "\n"
 	}

@@ -67,6 +67,7 @@ var floors = []floor{
 		tests: []string{"client", "internal/..."}},
 	// The judgement of health reads what clients of the masters get.
 	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/wire"}},
+	{packages: "internal/cluster/capacity", may: []string{"internal/cluster/problems", "internal/text/amount", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),

@@ -22,6 +22,13 @@ type Records struct {
 	LastVolumeID uint32        `json:"lastVolumeId"`
 	Stores       []StoreRecord `json:"stores,omitempty"`
 	Erasure      *Policies     `json:"erasure,omitempty"`
+
+	// Releases up to 0.5.0 have none of the following fields. The restoring tool applies them, and the masters ignore them.
+
+	Survive     int    `json:"survive,omitempty"`     // the losses that the cluster is to survive
+	Replication string `json:"replication,omitempty"` // the default for new volumes
+	// Raised has the replication that was asked for, of each volume whose superblock has a higher one for the sake of its shards.
+	Raised map[uint32]string `json:"raised,omitempty"`
 }
 
 // Policies are the policies of erasure coding that an operator has set.

@@ -30,6 +30,13 @@ type Source struct {
 	Repo  *repo.Repo
 	Point *repo.Point
 	pace.Pace
+	Warn func(text string) // may be nil
+}
+
+func (s *Source) warn(format string, args ...any) {
+	if s.Warn != nil {
+		s.Warn(fmt.Sprintf(format, args...))
+	}
 }
 
 func (s *Source) name() string { return s.Point.Time.Format(repo.TimeLayout) }
@@ -56,16 +63,20 @@ func (s *Source) beginVolumes() *pace.Meter {
 	return s.Begin("blobs", total)
 }
 
-// openLog returns the whole log of a volume. It gets the replication 000 if it had more copies than there are servers.
-func (s *Source) openLog(ctx context.Context, v *repo.Volume, servers int, m *pace.Meter) (*pace.Reader, error) {
-	super, err := record.ParseSuperblock(v.Head)
+// placementOf returns the replication in a volume's superblock. openLog refuses a superblock that is damaged.
+func placementOf(v *repo.Volume) blob.Placement {
+	super, _ := record.ParseSuperblock(v.Head)
+	return super.Placement
+}
+
+// openLog returns the whole log of a volume, with a replication.
+func (s *Source) openLog(ctx context.Context, v *repo.Volume, p blob.Placement, m *pace.Meter) (*pace.Reader, error) {
+	_, err := record.ParseSuperblock(v.Head)
 	if err = cmp.Or(err, blob.CheckCollection(v.Collection)); err != nil {
 		return nil, fmt.Errorf("%w: volume %d: %w", repo.ErrDamaged, v.ID, err)
 	}
 	head := bytes.Clone(v.Head)
-	if super.Placement.Copies() > servers {
-		head[record.PlacementOffset] = 0
-	}
+	head[record.PlacementOffset] = p.Byte()
 	segments, err := s.Repo.Segments(ctx, v.Log)
 	return m.Reader(ctx, io.MultiReader(bytes.NewReader(head), s.Repo.NewReader(ctx, segments, readAhead))), err
 }

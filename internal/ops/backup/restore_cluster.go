@@ -1,16 +1,15 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 
 	"weed/client"
+	"weed/internal/blob"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/remote"
 	"weed/internal/task/pace"
@@ -22,30 +21,29 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	if err := s.checkSecret(c.Secret); err != nil {
 		return err
 	}
-	present, err := s.presentVolumes(ctx, c)
+	var present, missing []*repo.Volume
+	err := remote.Persist(ctx, remote.StartTime, func() (err error) {
+		present, missing, err = s.findVolumes(ctx, c)
+		return err
+	})
 	if err != nil {
 		return err
 	}
-	servers, err := c.volumeServers(ctx)
+	sh, store, err := s.prepare(ctx, c, missing)
 	if err != nil {
 		return err
 	}
-	store, err := s.emptyStore(ctx, c)
-	if err != nil {
-		return err
-	}
-	if err := s.restoreRecords(ctx, c); err != nil {
+	if err := persist(ctx, func() error { return s.restoreRecords(ctx, c, sh) }); err != nil {
 		return err
 	}
 	m := s.beginVolumes()
-	for i := range s.Point.Volumes {
-		if v := &s.Point.Volumes[i]; present[v.ID] {
-			m.Skip(v.Length())
-		} else if err := s.sendVolume(ctx, c, v, servers, m); err != nil {
-			return err
-		}
+	for _, v := range present {
+		m.Skip(v.Length())
 	}
-	if err := s.awaitVolumes(ctx, c); err != nil {
+	f := &filler{masters: c.Client, shape: sh, warn: s.warn, send: func(ctx context.Context, v *repo.Volume, server string) error {
+		return s.sendVolume(ctx, c, v, sh.placement(v), server, m)
+	}}
+	if err := f.run(ctx, present, missing); err != nil {
 		return err
 	}
 	if store != nil {
@@ -54,72 +52,104 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		}
 	}
 	// The protected collections come after their buckets. Before that, a filer would tell the masters that these buckets are deleted.
-	if err := c.Client.RestoreRecords(ctx, &s.Point.Masters); err != nil {
-		return err
+	last := sh.sequences(nil)
+	last.Stores = s.Point.Masters.Stores
+	return persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) })
+}
+
+// persist repeats a request while the masters elect a leader. They restart one after the other when they get a number of -survive.
+func persist(ctx context.Context, try func() error) error {
+	return remote.Persist(ctx, remote.Patience, try)
+}
+
+// prepare gives the cluster its number of -survive, checks that some volumes fit, and begins the load of the cluster's store.
+func (s *Source) prepare(ctx context.Context, c *Cluster, missing []*repo.Volume) (sh *shape, store *remote.Store, err error) {
+	if sh, err = s.awaitShape(ctx, c.Client); err != nil {
+		return nil, nil, err
 	}
-	_, _ = c.Client.ReplicateAll(ctx) // otherwise the masters add the other copies after their -repairDelay
-	return nil
+	// The usable space depends on the number, and only a cluster that is empty may get it.
+	if sh.inheritsLosses() {
+		if store, err = s.emptyStore(ctx, c); err == nil {
+			err = s.inheritLosses(ctx, c.Client)
+		}
+	} else if saved := s.Point.Masters.Survive; sh.losses() < saved {
+		s.warn("the saved store had -survive=%d, and this cluster keeps its own number, %d. weed disk survive changes that", saved, sh.losses())
+	}
+	if err == nil {
+		err = s.awaitSpace(ctx, c.Client, sh, missing)
+	}
+	if err == nil && store == nil {
+		store, err = s.emptyStore(ctx, c)
+	}
+	return sh, store, err
 }
 
 const notEmptyAdvice = "a whole point needs an empty cluster. -bucket and -path restore a part, and -dir restores into a directory"
 
-// presentVolumes returns the volumes that an interrupted restore has finished. It refuses a cluster with any other volume.
-func (s *Source) presentVolumes(ctx context.Context, c *Cluster) (map[uint32]bool, error) {
+// findVolumes returns the volumes that an interrupted restore has sent, and the others. It refuses a cluster with any other volume.
+func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing []*repo.Volume, _ error) {
 	records, err := c.Client.Records(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if records.Cluster == s.Point.Masters.Cluster {
-		return nil, errors.New("this is the cluster that was backed up: " + notEmptyAdvice)
+		return nil, nil, errors.New("this is the cluster that was backed up: " + notEmptyAdvice)
 	}
-	saved, present := map[uint32]*repo.Volume{}, map[uint32]bool{}
+	begun := records.LastVolumeID >= s.Point.Masters.LastVolumeID+minSkippedVolumes // a restore raises the ids before its first volume
+	saved := map[uint32]*repo.Volume{}
 	for i := range s.Point.Volumes {
 		saved[s.Point.Volumes[i].ID] = &s.Point.Volumes[i]
 	}
 	volumes, err := c.Client.VolumeList(ctx)
-	for i := range volumes {
-		v := &volumes[i]
-		// Pending deletions may have made it longer. A restore raises the ids before its first volume.
-		if was := saved[v.ID]; was == nil || was.Collection != v.Collection || int64(v.Size()) < was.Length() || records.LastVolumeID < s.Point.Masters.LastVolumeID+minSkippedVolumes {
-			return nil, fmt.Errorf("the cluster has volume %d: %s", v.ID, notEmptyAdvice)
-		}
-		present[v.ID] = true
+	if err != nil {
+		return nil, nil, err
 	}
-	return present, err
+	for i := range volumes {
+		v, was := &volumes[i], saved[volumes[i].ID]
+		same := begun && was != nil && was.Collection == v.Collection
+		if same && int64(v.Size()) < was.Length() {
+			if same, err = c.hasHeld(ctx, v, was.Length()); err != nil {
+				return nil, nil, err
+			}
+		}
+		if !same {
+			return nil, nil, fmt.Errorf("the cluster has volume %d: %s", v.ID, notEmptyAdvice)
+		}
+		present, saved[v.ID] = append(present, was), nil
+	}
+	for i := range s.Point.Volumes {
+		v := &s.Point.Volumes[i]
+		if saved[v.ID] == nil {
+			continue
+		}
+		// The masters list a volume only some heartbeats after a server has got it.
+		if begun && c.isArriving(ctx, v.ID) {
+			present = append(present, v)
+		} else {
+			missing = append(missing, v)
+		}
+	}
+	return present, missing, nil
 }
 
 // minSkippedVolumes is less than any restore skips.
 const minSkippedVolumes = 1 << 15
 
-// volumeServer is a place for restored volumes.
-type volumeServer struct {
-	address   string
-	slots     int
-	freeBytes int64
+// hasHeld reports whether so many bytes were ever written to a volume. Its size does not show that, because an encoding or a vacuum
+// compacts it. A volume with fewer bytes is of an earlier point.
+func (c *Cluster) hasHeld(ctx context.Context, v *client.Volume, bytes int64) (bool, error) {
+	if v.Primary == "" {
+		return false, remote.NotYet(fmt.Errorf("volume %d has no copy that responds: check weed status, and repeat the command", v.ID))
+	}
+	var log wire.OrphanLog
+	err := c.Client.GetJSON(ctx, v.Primary, fmt.Sprint(wire.PathOrphan, "?volumeId=", v.ID), &log)
+	return log.Length >= bytes, err
 }
 
-// volumeServers returns at least one server.
-func (c *Cluster) volumeServers(ctx context.Context) (servers []volumeServer, err error) {
-	err = remote.Persist(ctx, remote.StartTime, func() error {
-		o, err := c.Client.Overview(ctx)
-		if err != nil {
-			return err
-		}
-		for i := range o.Servers {
-			if at := &o.Servers[i]; at.Role == wire.RoleVolume && at.DownSince == 0 && !at.Draining {
-				server := volumeServer{address: at.Address, slots: at.FreeSlots}
-				for _, disk := range at.Disks {
-					server.freeBytes += int64(disk.SpareBytes)
-				}
-				servers = append(servers, server)
-			}
-		}
-		if len(servers) == 0 {
-			return remote.NotYet(errors.New("the cluster has no volume server: start one"))
-		}
-		return nil
-	})
-	return servers, err
+// isArriving reports whether a server has a volume that the masters did not list.
+func (c *Cluster) isArriving(ctx context.Context, id uint32) bool {
+	at, err := c.Client.Lookup(ctx, id)
+	return len(at) > 0 || remote.StatusOf(err) == http.StatusServiceUnavailable
 }
 
 // emptyStore begins the load of the cluster's store. It returns nil if the point has no names.
@@ -144,10 +174,19 @@ func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remote.Store, err
 	return store, err
 }
 
-func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
-	sequences := s.Point.Masters
-	sequences.Stores, sequences.Erasure = nil, nil
-	if err := c.Client.RestoreRecords(ctx, &sequences); err != nil {
+// sequences returns the records that may be restored at any time, with some policies.
+func (sh *shape) sequences(policies *wire.Policies) *wire.Records {
+	saved := &sh.point.Masters
+	return &wire.Records{Cluster: saved.Cluster, LastKey: saved.LastKey, LastVolumeID: saved.LastVolumeID, Erasure: policies}
+}
+
+// restoreRecords restores what has to be there before the first volume: the sequences, the policies of the collections, and the keys.
+func (s *Source) restoreRecords(ctx context.Context, c *Cluster, sh *shape) error {
+	var policies *wire.Policies
+	if saved := s.Point.Masters.Erasure; saved != nil {
+		policies = &wire.Policies{Collections: saved.Collections}
+	}
+	if err := c.Client.RestoreRecords(ctx, sh.sequences(policies)); err != nil {
 		return err
 	}
 	now, err := c.Client.S3Keys(ctx, wire.S3Keys{})
@@ -183,38 +222,16 @@ func (s *Source) restoreRecords(ctx context.Context, c *Cluster) error {
 	return err
 }
 
-// sendVolume gives a volume to the server with the most free space.
-func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, servers []volumeServer, m *pace.Meter) error {
-	slices.SortStableFunc(servers, func(a, b volumeServer) int {
-		return cmp.Or(cmp.Compare(min(b.slots, 1), min(a.slots, 1)), cmp.Compare(b.freeBytes, a.freeBytes))
-	})
-	to := &servers[0]
-	to.slots, to.freeBytes = to.slots-1, to.freeBytes-v.Length()
-	log, err := s.openLog(ctx, v, len(servers), m)
+// sendVolume gives a volume to a server.
+func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, p blob.Placement, server string, m *pace.Meter) error {
+	log, err := s.openLog(ctx, v, p, m)
 	if err != nil {
 		return err
 	}
-	err = c.Send(ctx, remote.Request{Method: http.MethodPost, Server: to.address, Path: wire.PathVolumeImport, Body: log, Bytes: v.Length(),
+	err = c.Send(ctx, remote.Request{Method: http.MethodPost, Server: server, Path: wire.PathVolumeImport, Body: log, Bytes: v.Length(),
 		Query: url.Values{"volumeId": {fmt.Sprint(v.ID)}, "collection": {v.Collection}, "damaged": {strconv.FormatBool(v.Damage != 0)}}}, nil)
 	if err != nil {
 		return log.Explain(fmt.Errorf("restore volume %d: %w", v.ID, err))
-	}
-	return nil
-}
-
-// awaitVolumes returns when clients can read all volumes.
-func (s *Source) awaitVolumes(ctx context.Context, c *Cluster) error {
-	for i := range s.Point.Volumes {
-		v := &s.Point.Volumes[i]
-		err := remote.Persist(ctx, remote.Patience, func() error {
-			if _, err := c.Client.OpenVolumeLog(ctx, v.ID, v.Collection); err != nil && (v.Damage == 0 || errors.Is(err, client.ErrNotFound)) {
-				return remote.NotYet(fmt.Errorf("the masters have not adopted the restored volume: %w", err))
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
 	}
 	return nil
 }

@@ -33,6 +33,7 @@ func startingCluster(t *testing.T) *Cluster {
 		}
 		_ = json.NewEncoder(w).Encode(answer)
 	})
+	mux.HandleFunc("/vol/erasure", func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(client.ErasureStatus{}) })
 	mux.HandleFunc(wire.PathRawRows, func(w http.ResponseWriter, _ *http.Request) { _ = gob.NewEncoder(w).Encode(raw.Response{}) })
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
@@ -44,10 +45,10 @@ func startingCluster(t *testing.T) *Cluster {
 
 func TestRestoreWaitsForANewCluster(t *testing.T) {
 	c := startingCluster(t)
-	if servers, err := c.volumeServers(t.Context()); err != nil || len(servers) != 1 || servers[0].address != "a:1" {
-		t.Errorf("volume servers %+v: %v", servers, err)
-	}
 	source := Source{Point: &repo.Point{Stores: []repo.Names{{ID: "saved"}}}}
+	if sh, err := source.awaitShape(t.Context(), c.Client); err != nil || len(takers(&sh.Overview)) != 1 {
+		t.Errorf("the cluster is %+v: %v", sh, err)
+	}
 	if store, err := source.emptyStore(t.Context(), c); err != nil || store == nil {
 		t.Errorf("store %+v: %v", store, err)
 	}

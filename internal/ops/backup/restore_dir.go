@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"weed/filer"
 	"weed/filer/store/bolt"
 	"weed/internal/blob"
+	"weed/internal/cluster/capacity"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/kv"
 	"weed/internal/ops/backup/repo"
@@ -59,6 +59,9 @@ func (s *Source) RestoreDir(ctx context.Context, dir string, given *secret.Secre
 		return err
 	}
 	defer func() { err = errors.Join(err, lock.Close()) }()
+	if err := s.checkSpace(dir); err != nil {
+		return err
+	}
 	if err := writeDurably(dir, unfinishedFile, s.name()); err != nil {
 		return err
 	}
@@ -101,6 +104,37 @@ func (s *Source) checkEmpty(dir string, given *secret.Secret) error {
 	return err
 }
 
+func volumeFiles(dir string, v *repo.Volume) storage.Files {
+	return storage.Files{FS: vfs.OS, Dir: dir, Collection: v.Collection, ID: blob.VolumeID(v.ID)}
+}
+
+// checkSpace removes the volume that an interrupted restore has begun, and refuses a disk that is too small for the missing volumes.
+func (s *Source) checkSpace(dir string) error {
+	var need int64
+	for i := range s.Point.Volumes {
+		v := &s.Point.Volumes[i]
+		if err := blob.CheckCollection(v.Collection); err != nil {
+			return fmt.Errorf("%w: volume %d: %w", repo.ErrDamaged, v.ID, err)
+		}
+		f := volumeFiles(dir, v)
+		if err := f.FinishSwap(); err != nil {
+			return err
+		}
+		if err := f.Partial().Remove(); err != nil {
+			return err
+		}
+		if _, err := os.Stat(f.Base() + ".dat"); err != nil {
+			need += v.Length()
+		}
+	}
+	err := storage.Files{FS: vfs.OS, Dir: dir}.Room(need)
+	if short, ok := errors.AsType[*storage.NoRoomError](err); ok {
+		d := capacity.Demand{NeedBytes: uint64(short.NeedBytes), UsableBytes: uint64(short.RoomBytes)}
+		return fmt.Errorf("the point does not fit into %s: %s. Choose a larger disk, or restore onto several disks with -master", dir, d)
+	}
+	return err
+}
+
 func writeDurably(dir, name, text string) error {
 	f, err := os.OpenFile(filepath.Join(dir, name), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o660)
 	if err != nil {
@@ -111,19 +145,16 @@ func writeDurably(dir, name, text string) error {
 }
 
 func (s *Source) writeVolume(ctx context.Context, dir string, v *repo.Volume, m *pace.Meter) error {
-	log, err := s.openLog(ctx, v, 1, m)
+	log, err := s.openLog(ctx, v, blob.Placement{}, m)
 	if err != nil {
 		return err
 	}
-	f := storage.Files{FS: vfs.OS, Dir: dir, Collection: v.Collection, ID: blob.VolumeID(v.ID)}
-	if err := f.FinishSwap(); err != nil {
-		return err
-	}
+	f := volumeFiles(dir, v)
 	if _, err := os.Stat(f.Base() + ".dat"); err == nil { // an earlier call has finished it
 		m.Skip(v.Length())
 		return nil
 	}
-	if err := cmp.Or(f.Partial().Remove(), f.Room(v.Length())); err != nil {
+	if err := f.Room(v.Length()); err != nil {
 		return err
 	}
 	if err := offline.Receive(f.Partial(), log, v.Length(), v.Damage != 0); err != nil {

@@ -51,7 +51,7 @@ func (j *job) copyVolumes(ctx context.Context, step string) error {
 	for i := range all {
 		v := &p.Volumes[i]
 		*v = had[all[i].ID]
-		v.ID, v.Collection = all[i].ID, all[i].Collection
+		v.ID, v.Collection, v.Garbage = all[i].ID, all[i].Collection, garbageOf(&all[i])
 		if size := int64(all[i].Size()); size >= v.Length() {
 			total += size - v.Length()
 		} else {
@@ -67,6 +67,13 @@ func (j *job) copyVolumes(ctx context.Context, step string) error {
 	}
 	p.Volumes = slices.DeleteFunc(p.Volumes, func(v repo.Volume) bool { return gone[v.ID] })
 	return j.run.Flush() // the next pass reads the indexes
+}
+
+func garbageOf(v *client.Volume) int64 {
+	if len(v.Copies) == 0 {
+		return 0
+	}
+	return int64(v.Copies[0].DeletedByteCount)
 }
 
 // A volumeCopy extends the segments of one volume to the end of its log. They always end with a whole record.

@@ -26,6 +26,17 @@ func Saved(view *state.View) *wire.Policies {
 	return saved
 }
 
+// Raised returns wire.Records.Raised.
+func Raised(view *state.View) map[uint32]string {
+	asked := map[uint32]string{}
+	for v := range view.Erasures() {
+		if v.Coding().Raised {
+			asked[uint32(v.ID)] = v.Asked().String()
+		}
+	}
+	return asked
+}
+
 // RestoreCommands returns the commands that set the policies of the collections.
 func RestoreCommands(saved *wire.Policies) (commands []state.Command[state.Policy], _ error) {
 	if saved == nil {
@@ -44,7 +55,7 @@ func RestoreCommands(saved *wire.Policies) (commands []state.Command[state.Polic
 	return commands, nil
 }
 
-// Restore sets the policies of a backup, after its volumes are back. A scheme need not fit: the cluster may still be smaller than it was.
+// Restore sets the policies of a backup. It skips the volumes that are not back. A scheme need not fit: the cluster may still be smaller than it was.
 func (c *Controller) Restore(saved *wire.Policies) error {
 	commands, err := RestoreCommands(saved)
 	if err == nil {

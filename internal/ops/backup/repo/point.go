@@ -54,6 +54,8 @@ type Volume struct {
 	Tail      uint64 `json:"tail,string"`
 	TailBytes int64  `json:"tailBytes"`
 	Damage    int64  `json:"damage,omitempty"` // the offset of the first record that was damaged on all servers
+	// Garbage is what a vacuum would free, in bytes. Releases up to 0.5.0 do not save it.
+	Garbage int64 `json:"garbage,omitempty"`
 }
 
 // Length returns the bytes of the whole log.
