@@ -17,10 +17,12 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
+	"weed/internal/cluster/capacity"
 	"weed/internal/ops/backup"
 	"weed/internal/ops/backup/target"
 	"weed/internal/ops/importer"
 	"weed/internal/ops/remote"
+	"weed/internal/text/amount"
 	"weed/internal/text/plaintext"
 )
 
@@ -202,6 +204,14 @@ func (f *importFlags) runIn(cmd *cobra.Command, im *importer.Import, c *remote.C
 	}
 	steps := &cli.Steps{W: cmd.ErrOrStderr()}
 	im.Target, im.Pace.Progress, im.Report.Out = importer.TargetIn(store), steps.At, cmd.OutOrStdout()
+	im.Usable = func(ctx context.Context) (bytes uint64, err error) {
+		err = remote.Persist(ctx, remote.Patience, func() error {
+			o, err := c.Client.Overview(ctx)
+			bytes = capacity.Usable(&o)
+			return err
+		})
+		return bytes, err
+	}
 	if obstacle != "" {
 		im.Report.Note("the cluster", obstacle)
 	}
@@ -218,7 +228,7 @@ func (f *importFlags) runIn(cmd *cobra.Command, im *importer.Import, c *remote.C
 	}
 	summary := describeImport(im, time.Since(began)) + users.Summary
 	if f.dryRun {
-		summary += describeSpace(ctx, c)
+		summary += describeSpace(ctx, im)
 	}
 	if summary += describeOutcome(im, err); f.finish && err == nil {
 		if names, _ := im.Unfinished(ctx); len(names) > 0 {
@@ -251,20 +261,15 @@ func describeImport(im *importer.Import, took time.Duration) string {
 }
 
 // describeSpace returns "" if the masters do not say how much is free.
-func describeSpace(ctx context.Context, c *remote.Cluster) string {
-	list, err := c.Client.Disks(ctx)
-	if err != nil {
+func describeSpace(ctx context.Context, im *importer.Import) string {
+	usable, err := im.Usable(ctx)
+	switch d := (capacity.Demand{NeedBytes: uint64(im.Tally.Bytes.Load()), UsableBytes: usable}); {
+	case err != nil:
 		return ""
+	case d.IsDoubtful():
+		return fmt.Sprintf("The contents do not fit into the cluster: %s.\n", d)
 	}
-	var free int64
-	seen := map[string]bool{}
-	for i := range list.Disks {
-		d := &list.Disks[i]
-		if place := d.Server + " " + d.Mount; d.Slots > 0 && !seen[place] { // two directories may share a disk
-			free, seen[place] = free+int64(d.FreeBytes), true
-		}
-	}
-	return fmt.Sprintf("Each copy of the contents needs that space. The volume servers have %s free.\n", sizeText(free))
+	return fmt.Sprintf("The contents fit: the cluster takes about %s more.\n", amount.Bytes(usable))
 }
 
 func describeOutcome(im *importer.Import, err error) string {

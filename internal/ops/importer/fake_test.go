@@ -40,6 +40,7 @@ type fakeVersion struct {
 type world struct {
 	t      *testing.T
 	here   *objects.Buckets
+	disk   *objectstest.Disk
 	source *Source
 	waited atomic.Int64 // the fake time, which passes only while the import waits
 
@@ -57,11 +58,12 @@ type world struct {
 
 func newWorld(t *testing.T) *world {
 	s := memory.New(filer.StoreOptions())
-	here, err := objectstest.Open(objectstest.NewDisk(), s)
+	disk := objectstest.NewDisk()
+	here, err := objectstest.Open(disk, s)
 	if err = cmp.Or(err, format.Raise(t.Context(), s, s)); err != nil {
 		t.Fatal(err)
 	}
-	w := &world{t: t, here: here, keys: map[string][]*fakeVersion{}, clock: 1e9, pageSize: 3,
+	w := &world{t: t, here: here, disk: disk, keys: map[string][]*fakeVersion{}, clock: 1e9, pageSize: 3,
 		settings: map[string]string{"versioning": "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"}}
 	server := httptest.NewServer(w)
 	endpoint, _ := url.Parse(server.URL)

@@ -43,8 +43,11 @@ type Import struct {
 	Pace          pace.Pace
 	// Users, unless nil, brings the users of a MinIO, or only reports on them. It returns the number of records that it has changed, or would change.
 	Users func(ctx context.Context, dryRun bool) (changes int, err error)
+	// Usable, unless nil, returns how much more data the cluster takes.
+	Usable func(context.Context) (bytes uint64, err error)
 
 	Tally    Tally
+	toCopy   uint64 // about the bytes of this run; 0 if they were not measured
 	meter    *pace.Meter
 	throttle *throttle
 }
@@ -71,6 +74,9 @@ func (im *Import) Run(ctx context.Context) error {
 	if im.Source.isMinIO && im.Unlisted == nil {
 		im.Report.Note("the source", `MinIO does not list the keys below another key, such as "r/s" beside "r", even if "r" has only a delete marker. `+
 			"They come only with -keys: the manual's page \"Come from MinIO\" says how to find them")
+	}
+	if err := im.checkSpace(ctx, buckets); err != nil {
+		return err
 	}
 	im.meter, im.throttle = im.Pace.Begin("contents", -1), newThrottle(im.Workers, im.Source.now)
 	for _, b := range buckets {

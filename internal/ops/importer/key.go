@@ -74,7 +74,9 @@ func (p *pass) attempt(ctx context.Context, v *version, work func() error) error
 		if try > 1 && !p.Source.backOff(ctx, try-1) {
 			return ctx.Err()
 		}
-		err := p.throttle.do(ctx, func() error { return remote.Persist(ctx, remote.Patience, work) })
+		err := p.withSpace(ctx, func() error {
+			return p.throttle.do(ctx, func() error { return remote.Persist(ctx, remote.Patience, work) })
+		})
 		if try == 1 {
 			firstFailure = p.Source.now()
 		}
@@ -273,5 +275,5 @@ func (p *pass) put(ctx context.Context, v *version, content io.Reader) (matches 
 	if err == nil && r.Refusal != "" {
 		err = difference("it is not imported: " + r.Refusal)
 	}
-	return r.Matches, err
+	return r.Matches, asSpaceError(err)
 }
