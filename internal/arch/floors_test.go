@@ -139,7 +139,7 @@ var floors = []floor{
 	filerPart("buckets", "buffers", "chunks", "tree", "rules"),
 	{packages: "filer/internal/expiry", may: []string{"filer/objects", "filer/store", "internal/..."}, tests: []string{"filer/objects/...", "filer/store/storetest/..."}},
 	{packages: "filer/internal/notify", may: []string{"filer/objects", "filer/store", "internal/..."}, tests: []string{"filer/objects/...", "filer/store/storetest/..."}},
-	{packages: "filer/internal/sites", may: []string{"filer/objects", "filer/store", "internal/..."}, tests: []string{"filer/objects/...", "filer/store/storetest/..."}},
+	{packages: "filer/internal/sites", may: []string{"client", "filer/objects", "filer/store", "internal/..."}, tests: []string{"filer/objects/...", "filer/store/storetest/..."}},
 	filerPart("fsck", "chunks", "tree", "buckets"),
 	filerPart("dump", "chunks", "tree", "buckets"),
 	{packages: "filer/objects/...", may: []string{"filer/objects/...", "filer/codec", "filer/store", "internal/..."}, tests: []string{"filer/..."}},

@@ -115,6 +115,8 @@ func (a *answer) failureOf(plan int) error {
 		return nil
 	case wire.RefusalOf(kind, text) == wire.RefusedMirrorFull:
 		return errFull
+	case kind == wire.RefusedSlowDown:
+		return errFreeing
 	default:
 		return errors.New("the mirror says: " + text)
 	}

@@ -31,6 +31,10 @@ type failure struct {
 func (h *home) noteOutcome(key string, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if errors.Is(err, errFreeing) { // the key keeps its mark, and gets no backoff
+		h.restUntil = h.Now().Add(freeingRest)
+		return
+	}
 	f := h.failing[key]
 	if err == nil || f == nil && len(h.failing) >= maxFailing {
 		delete(h.failing, key)

@@ -46,6 +46,7 @@ type home struct {
 	failing map[string]*failure
 	// narrowUntil is the end of the time in which messages have at most narrowBytes.
 	narrowUntil time.Time
+	restUntil   time.Time // see freeingRest
 }
 
 func newHome(b *bucket, p peer) *home {

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"weed/client"
 	"weed/filer/objects"
 	"weed/internal/text/plaintext"
 	"weed/internal/wire"
@@ -202,6 +203,7 @@ func (m *mirror) look(ctx context.Context, c *call, follows bool) (a answer, err
 	accepted, _ := get[acceptance](n, noteAccepted)
 	a.Accepted, a.Full, a.Trouble = accepted.At, space.Check() != nil, cmp.Or(n.unreadable(), textOf(space.Check()))
 	last, _ := get[lag](n, noteHeard)
+	a.Trouble = cmp.Or(a.Trouble, space.figure.shortage(last))
 	if l := c.Lag; l != nil && follows && a.Lanes.fits(&c.Lanes, &a.Lanes) && l.At.After(last.At) && (l.At.Sub(last.At) >= heardEvery || l.Copied != last.Copied) {
 		_, _ = m.Commit(ctx, objects.Record{Term: own.Term, Notes: []objects.Note{put(n, noteHeard, l)}}) // the next call tries again
 	}
@@ -340,6 +342,8 @@ func (m *mirror) applyPlans(ctx context.Context, feed *objects.Feed, plans []obj
 	for i, err := range errs {
 		if errors.Is(err, errFull) {
 			kinds[i] = wire.RefusedMirrorFull
+		} else if errors.Is(err, client.ErrSlowDown) {
+			kinds[i] = wire.RefusedSlowDown
 		}
 		if failures[i] = textOf(err); errors.Is(err, objects.ErrLocked) {
 			failures[i] += ". If that is meant, site.accept at the mirror sets the version aside"

@@ -13,6 +13,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/cluster/capacity"
 	"weed/internal/wire"
 )
 
@@ -23,6 +24,9 @@ type asideFigure struct {
 	Bytes int64     `json:"bytes"`
 	Limit int64     `json:"limit"`
 	At    time.Time `json:"at,omitzero"` // when the free space was last known. Without it there is no limit
+	// Awaited is what the first copies of all mirrors still have to bring, and Usable is the cluster's usable space at that time.
+	Awaited uint64 `json:"awaited,omitempty"`
+	Usable  uint64 `json:"usable,omitempty"`
 }
 
 // uncounted is what this process has set aside since the figure was written.
@@ -86,9 +90,11 @@ func (s *Service) measureAside(ctx context.Context, list []objects.Bucket, clust
 	}
 	next := r.figure
 	next.Bytes = 0
+	var awaited uint64
 	for i := range list {
 		if in := &list[i]; in.Site.Role != "" {
 			b, _ := s.bucket(in.Name) // the store has buckets
+			awaited += b.awaitedBytes(ctx, in.Site)
 			bytes, failure := b.measureAside(ctx, in.Site.Term)
 			if next.Bytes += bytes; failure != nil && !errors.Is(failure, objects.ErrNoBucket) {
 				err = errors.Join(err, fmt.Errorf("%s: %w", in.Name, failure))
@@ -98,6 +104,7 @@ func (s *Service) measureAside(ctx context.Context, list []objects.Bucket, clust
 	// The masters learn of writes a little late. With the earlier of two figures, no byte counts both as set aside and as free.
 	if free, known := freeBytes(cluster); known {
 		next.Limit, next.At = (min(r.figure.Bytes, next.Bytes)+free)/4*3, s.Now()
+		next.Awaited, next.Usable = awaited, capacity.Usable(cluster)
 		if r.figure.At.IsZero() {
 			next.Limit = (next.Bytes + free) / 4 * 3
 		}

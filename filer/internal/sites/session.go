@@ -134,8 +134,12 @@ type pass struct {
 	last  bool // the page is the last one
 }
 
-// claim returns the marks for the next message, whose keys are busy until release. It returns none at the end of the pass.
+// claim returns the marks for the next message, whose keys are busy until release. It returns none at the end of the pass, and while the
+// mirror frees space.
 func (h *home) claim(ctx context.Context, p *pass) (batch []objects.Mark, err error) {
+	if h.isResting() {
+		return nil, nil
+	}
 	for len(batch) == 0 && (len(p.page) > 0 || !p.last) {
 		if len(p.page) == 0 {
 			if p.page, p.from, err = h.Marks(ctx, p.from, marksAtOnce); err != nil {

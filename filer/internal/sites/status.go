@@ -50,7 +50,7 @@ func (a *admin) status(ctx context.Context) error {
 		var link wire.BucketLink
 		if link, err = b.status(ctx, a.r, &list[i]); err == nil {
 			if list[i].Site.Role == objects.Mirror {
-				link.Problem = cmp.Or(link.Problem, textOf(space.Check()))
+				link.Problem = cmp.Or(link.Problem, textOf(space.Check()), space.figure.shortage(lag{Bytes: link.LagBytes, Copied: !link.Comparing}))
 			}
 			a.result.Buckets = append(a.result.Buckets, link)
 		} else if errors.Is(err, objects.ErrNoBucket) {

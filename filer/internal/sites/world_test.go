@@ -37,6 +37,7 @@ type node struct {
 	secret  *secret.Secret
 	disk    *objectstest.Disk
 	cluster wire.Overview
+	refusal error // of each change that brings a content
 	all     *objects.Buckets
 	senders []*sender // the last one is the current process. The others have lost the lease, and don't know it
 	// bug changes what the store is asked to do. network carries a call, and calls deliver for that.
@@ -106,6 +107,9 @@ func (s faultyStore) Buckets() (store.Buckets, error) {
 }
 
 func (r faultyRows) Change(ctx context.Context, bucket string, c store.Change) (store.Version, error) {
+	if r.n.refusal != nil && len(c.Uses) > 0 {
+		return 0, r.n.refusal
+	}
 	if r.n.bug != nil {
 		c.Edits = append([]store.Edit{}, c.Edits...)
 		r.n.bug(r.rows, &c)
