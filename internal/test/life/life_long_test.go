@@ -29,9 +29,11 @@ func TestLife(t *testing.T) {
 			live(t, own, steps)
 		})
 	}
-	t.Run("scrub", func(t *testing.T) {
-		if !*dryRun && loopdisk.InPrivateMounts(t) {
-			live(t, 1, parseSteps(scrubLife))
-		}
-	})
+	for _, fixed := range []struct{ name, steps string }{{"scrub", scrubLife}, {"full", fullLife}} {
+		t.Run(fixed.name, func(t *testing.T) {
+			if !*dryRun && loopdisk.InPrivateMounts(t) {
+				live(t, 1, parseSteps(fixed.steps))
+			}
+		})
+	}
 }

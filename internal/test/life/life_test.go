@@ -40,6 +40,9 @@ var (
 //go:embed testdata/scrub.life
 var scrubLife string
 
+//go:embed testdata/full.life
+var fullLife string
+
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != rowCounter {
 		testcluster.Main(m)
@@ -86,7 +89,7 @@ func TestStoriesUseAllSteps(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range parseSteps(scrubLife) {
+	for _, step := range parseSteps(scrubLife + fullLife) {
 		told[strings.Fields(step)[0]] = true
 	}
 	for verb := range verbs {
@@ -112,17 +115,19 @@ type life struct {
 	operator           testcluster.Node
 	binary, toolBinary string
 	everyMachine       []*machine
+	diskSize           string // of the disks that are added
 
 	home, mirror *store
 	clients      *clients
 	point        *point
+	ballast      []*item
 	advised      map[string]time.Time // since when weed status prints each command
 	background   sync.WaitGroup
 }
 
 func live(t *testing.T, seed uint64, steps []string) {
 	network := testcluster.NewNetwork(t)
-	l := &life{t: t, random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), network: network, operator: network.Add(), binary: *binary}
+	l := &life{t: t, random: rand.New(rand.NewPCG(seed, 1)), dir: t.TempDir(), network: network, operator: network.Add(), binary: *binary, diskSize: "600M"}
 	if l.binary == "" {
 		l.binary = testcluster.Binary(t)
 	}
@@ -232,6 +237,8 @@ var verbs = map[string]func(l *life, args []string){
 
 	"margin": (*life).awaitMargin, "serve": (*life).serve, "settle": (*life).settle, "losses": (*life).acceptLosses,
 	"exercise": (*life).exercise, "churn": (*life).churn,
+
+	"size": (*life).setDiskSize, "ballast": (*life).addBallast, "shed": (*life).shedBallast, "above": (*life).checkAbove, "twin": (*life).restoreTwin,
 }
 
 func (l *life) machine(name string) *machine {

@@ -176,6 +176,12 @@ func (l *life) restore([]string) {
 	_, err := trial.tool("restore", "-from="+l.point.target, m.dirsFlag())
 	l.must(err)
 	trial.start(m)
+	l.readRestored(trial)
+	l.kill(m)
+}
+
+// readRestored reads all items of the last backup from another store.
+func (l *life) readRestored(trial *store) {
 	for it, want := range l.point.items {
 		l.await("the restored store serves "+it.String(), patience, func() error {
 			found, err := it.read(trial, 0)
@@ -186,5 +192,4 @@ func (l *life) restore([]string) {
 		})
 	}
 	l.t.Logf("%d items were read from the restored store", len(l.point.items))
-	l.kill(m)
 }

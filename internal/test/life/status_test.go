@@ -37,7 +37,7 @@ func (p problem) String() string {
 // isAccepted reports whether the operator lives with a problem. The disks are small, a single machine stays open, and flags outlast
 // the command that changes their number.
 func (p problem) isAccepted() bool {
-	return p.Kind == problems.DiskFills || p.Kind == problems.Exposed || p.Kind == problems.SurviveFlag
+	return p.Kind == problems.DiskFills || p.Kind == problems.LossStopsWrites || p.Kind == problems.Exposed || p.Kind == problems.SurviveFlag
 }
 
 // status is what weed status -json prints, without the accepted problems.
@@ -45,6 +45,7 @@ type status struct {
 	State                     string
 	Problems                  []problem
 	DiskMargin, MachineMargin *problems.Margin
+	Space                     problems.Space
 }
 
 func (s *store) status() (now status, err error) {

@@ -114,7 +114,7 @@ func (s *store) disks() (all []*disk) {
 
 // addDisk also adds the disk's machine, whose name is the first letter of the disk's name.
 func (s *store) addDisk(name string) {
-	d := &disk{Disk: loopdisk.NewWithSectors(s.t, filepath.Join(s.dir, name), "600M"), name: name}
+	d := &disk{Disk: loopdisk.NewWithSectors(s.t, filepath.Join(s.dir, name), s.diskSize), name: name}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := slices.IndexFunc(s.machines, func(m *machine) bool { return m.name == name[:1] })
