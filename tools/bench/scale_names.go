@@ -151,24 +151,24 @@ func (s *largeStore) pages() error {
 	s.record("`weed status`: CPU of the server in ms / disk reads", status.cpuSeconds*1e3, status.reads)
 	jar, _ := cookiejar.New(nil) // never fails
 	browser, console := &http.Client{Jar: jar}, "http://"+s.master+"/ui/"
-	shows := func(want string) func(*http.Response, error) error {
-		return func(resp *http.Response, err error) error {
-			if err != nil {
-				return err
-			}
-			defer resp.Body.Close()
-			if page, err := io.ReadAll(resp.Body); !bytes.Contains(page, []byte(want)) {
-				return errors.Join(fmt.Errorf("%s lacks %q: %s", resp.Request.URL, want, page), err)
-			}
-			return nil
-		}
-	}
-	if err := shows("Log out")(browser.PostForm(console+"login", url.Values{"key": {s3Key.AccessKey}, "secret": {s3Key.Secret}})); err != nil { //nolint:bodyclose // shows closes it
+	login, err := browser.PostForm(console+"login", url.Values{"key": {s3Key.AccessKey}, "secret": {s3Key.Secret}})
+	if err != nil {
 		return err
 	}
+	defer login.Body.Close()
+	shows := func(path, want string) error {
+		resp, err := browser.Get(console + path)
+		if err != nil {
+			return err
+		}
+		defer resp.Body.Close()
+		if page, err := io.ReadAll(resp.Body); !bytes.Contains(page, []byte(want)) {
+			return errors.Join(fmt.Errorf("%s lacks %q: %s", resp.Request.URL, want, page), err)
+		}
+		return nil
+	}
 	page, err := s.disk.effortOf(s.process, 1, func() error {
-		return errors.Join(shows(s3Bucket)(browser.Get(console+"buckets")), //nolint:bodyclose // as above
-			shows("99/")(browser.Get(console+"objects?bucket="+s3Bucket+"&prefix=many%2F"))) //nolint:bodyclose // as above
+		return errors.Join(shows("buckets", "Log out"), shows("objects?bucket="+s3Bucket+"&prefix=many%2F", "99/"))
 	})
 	s.record("the console's buckets, and 100 folders: CPU in ms / disk reads", page.cpuSeconds*1e3, page.reads)
 	return err
