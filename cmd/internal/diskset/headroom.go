@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// A seat gets as much free space as its files take, to grow, or to fetch its state again. It gets at least the smaller of
+	// A seat gets as much free space as its databases take, to grow, or to fetch its state again. It gets at least the smaller of
 	// leastHeadroom and one part in leastShare of its disk, and at most one part in mostShare.
 	leastHeadroom, leastShare, mostShare = 32 << 20, 16, 4
 	// The size of a seat's files is remembered for leastMemory, and longer for each file that had to be listed.
@@ -42,7 +42,7 @@ func (h *Headroom) Usage(name string) (vfs.Usage, error) {
 	return u, nil
 }
 
-// measure returns the size of the files of seats on the disk. Only one caller at a time looks, and the others get the last result.
+// measure returns the size of the databases of seats on the disk. Only one caller at a time looks, and the others get the last result.
 func (h *Headroom) measure() uint64 {
 	h.mu.Lock()
 	bytes, due := h.seatBytes, !time.Now().Before(h.dueAt)
@@ -72,8 +72,8 @@ func (h *Headroom) sizeOf(dir string) (bytes uint64) {
 		name := path.Join(dir, e.Name())
 		if e.IsDir() {
 			bytes += h.sizeOf(name)
-		} else if info, err := h.Stat(name); err == nil {
-			bytes += storedBytes(info)
+		} else if info, err := h.Stat(name); err == nil && path.Ext(name) == ".db" { // logs and reserve files are bounded
+			bytes += max(storedBytes(info), 1)
 		}
 	}
 	return bytes

@@ -34,7 +34,7 @@ var plants = []plant{{
 	violation: "truth: weed status is green, and a read has failed",
 }, {
 	name: "truth-of-check", // weed check names no lost file or object
-	file: "shell/storecheck.go", sound: "!event.Dangling.Aside:", wrong: "event.Dangling.Aside:",
+	file: "shell/storecheck_names.go", sound: "!d.Aside:", wrong: "d.Aside:",
 	steps:     "add a1; start a; clients versions locks multipart; wait 10s; rest; sector .dat middle; sector .dat middle; sector .dat middle; losses",
 	violation: "truth: weed check names exactly what is lost",
 }, {

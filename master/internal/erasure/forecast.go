@@ -154,8 +154,8 @@ func (c *Controller) CheckRaise(from, to blob.Placement, losses int) (moreBytes 
 	}
 	moreBytes = uint64(max(u.forecast().RawBytes(u.live)-u.shards, 0))
 	if lacking := u.lacking(servers); lacking > 0 {
-		return moreBytes, fmt.Errorf("%w for more parity shards: they need %s, and the disks lack %s. Add a disk, or delete data. Nothing was changed",
-			node.ErrNoSpace, amount.Bytes(moreBytes), amount.Bytes(lacking))
+		return moreBytes, fmt.Errorf("%w for more parity shards: the disks lack %s to encode all data again. Add a disk, or delete data. Nothing was changed",
+			node.ErrNoSpace, amount.Bytes(lacking))
 	}
 	return moreBytes, nil
 }

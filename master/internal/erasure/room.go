@@ -41,13 +41,22 @@ func (f *facts) isExpanded() bool {
 // keepsShard reports whether a server has the space for a shard of the next code in the end. A shard that replaces a larger shard
 // always fits, or a full disk could never be vacuumed.
 func (f *facts) keepsShard(s *server, bytes int64) bool {
-	return bytes <= f.roomAfter(s).Final() || bytes <= f.shardBytesOn(s)
+	return bytes+f.marginOn(s) <= f.roomAfter(s).Final() || bytes <= f.shardBytesOn(s)
+}
+
+// marginOn returns what new shards leave on a disk that is much smaller than the others, until the whole store is nearly full. Its
+// reserve still grows when it gets a volume or an index. Without a margin, it would then be reported as full for most of the store's life.
+func (f *facts) marginOn(s *server) int64 {
+	if f.tight || 2*s.room.Volume > f.volumeBytes {
+		return 0
+	}
+	return 5 * s.room.Volume / 2
 }
 
 // mayKeepShard is keepsShard if the running jobs fail, or have been counted twice. With borrows, the reserve counts too.
 func (f *facts) mayKeepShard(s *server, bytes int64, borrows bool) bool {
 	r := f.roomAfter(s).With(space.Claim{Takes: -f.others.On(string(s.name)).Takes})
-	return bytes <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees)
+	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees)
 }
 
 // buildsShard reports whether a server has the space to build a shard of the next code, beside all that it still holds then.

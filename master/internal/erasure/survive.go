@@ -39,8 +39,9 @@ func (c *cluster) units() int {
 // FinalScheme returns the scheme that a new volume with the default placement gets in the end. It is zero if the volume keeps its copies.
 func (c *Controller) FinalScheme() state.Scheme {
 	if servers := c.look(); servers.flag.Encodes() {
+		staying := slices.DeleteFunc(slices.Clone(servers.servers), func(s *server) bool { return s.draining })
 		for _, scheme := range servers.schemesFor(c.term.DefaultPlacement()) {
-			if scheme.Shards() <= len(servers.servers) {
+			if scheme.Shards() <= len(staying) {
 				return scheme
 			}
 		}

@@ -85,7 +85,9 @@ func TestDrainNarrowsTheScheme(t *testing.T) {
 	if err := s.drain(s.disks[0]); err != nil {
 		t.Fatalf("%v\n%s", err, s)
 	}
-	s.wantWhole()
+	if s.wantWhole(); s.leader.Erasure.FinalScheme().String() != "3+2" {
+		t.Errorf("five disks get %s", s.leader.Erasure.FinalScheme())
+	}
 	if err := s.drain(s.disks[0]); !errors.Is(err, node.ErrRefused) {
 		t.Errorf("a drain that leaves four disks for two losses: %v", err)
 	}

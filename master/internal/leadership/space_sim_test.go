@@ -28,6 +28,17 @@ func TestUnequalDisksFill(t *testing.T) {
 	}
 }
 
+func TestSmallDiskIsNotFullBeforeTheStore(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 2, 64, []int64{20, 20, 20, 20, 20, 2})
+	s.fillTo(s.usable() * 6 / 10)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if small := s.disks[5]; int64(small.describe().SpareBytes) < small.fullBytes()/2 || len(small.shards) == 0 {
+		t.Errorf("it has %d shards: %+v", len(small.shards), small.describe())
+	}
+}
+
 func TestFullStoreHealsAndGrows(t *testing.T) {
 	t.Parallel()
 	s := newSimStore(t, 2, 80, equal(5, 8))

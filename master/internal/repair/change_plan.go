@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -118,6 +119,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 	}()
 	rooms := map[string]space.Room{} // less the copies that are planned
 	ch.term.Tree.WalkServers(func(s topology.ServerStatus) { rooms[s.Name] = ch.term.RoomOf(s.Disks).Pooled(s.Disks) })
+	anyFull := slices.ContainsFunc(slices.Collect(maps.Values(rooms)), space.Room.Full)
 	for _, v := range volumes {
 		size, isIndex := int64(copyBytes(ch.term.Tree, v)), v.Coding().Code.ID != 0
 		keep := ch.keepers(v, p)
@@ -128,7 +130,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 				full = full || !fits
 				return !fits
 			})
-			if err != nil && full {
+			if err != nil && (full || anyFull) { // a full disk offers no slot, so it was not asked
 				err = topology.ErrNoRoom
 			}
 			if err != nil {
@@ -144,7 +146,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 // explainNoPlace says what to do about an error of topology.ReserveCopy.
 func (ch *Changes) explainNoPlace(err error, v *state.Volume, p blob.Placement, keep []topology.Location) error {
 	if errors.Is(err, topology.ErrNoRoom) {
-		return errors.New("the disks that may take the new copies have too little free space: add a disk or a volume server")
+		return errors.New("the disks that may take the new copies have too little free space: add a disk or a volume server, or delete data and wait for its vacuum")
 	}
 	var needs []string
 	if p.DataCenters > 0 {
