@@ -100,7 +100,7 @@ func (d *simDisk) describe() wire.Disk {
 			half = 1
 		}
 	}
-	if free < 0 {
+	if free+d.compacting < 0 { // the copy of a compaction would give way
 		d.store.t.Errorf("%s holds %d bytes more than its size", d.name, -free)
 	}
 	covered := min(largest, d.total/10)
@@ -329,6 +329,9 @@ func (s *simStore) work() {
 }
 
 func (d *simDisk) compact(order *wire.VacuumVolume, status *wire.VacuumStatus) error {
+	for d.compacting > 0 && d.store.Ctx.Err() == nil { // a disk compacts one volume at a time
+		d.store.work()
+	}
 	c := d.copies[order.ID]
 	if c == nil {
 		return refusal(http.StatusNotFound, "no such volume")
