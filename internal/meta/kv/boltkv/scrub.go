@@ -114,7 +114,7 @@ func (s *scrubber) load(h *header) {
 	if err != nil {
 		return
 	}
-	defer f.Close() //nolint:errcheck // it was only read
+	defer f.Close()
 	b, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<20))
 	be := binary.BigEndian
 	if err != nil || s.file().legacy || len(b) < scrubHeadBytes || be.Uint32(b) != checksum(h.salt, b[4:]) || b[28] >= kv.Tables {
