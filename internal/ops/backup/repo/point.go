@@ -106,6 +106,14 @@ type Entry struct {
 // IsDraft reports whether the run has published no point.
 func (e *Entry) IsDraft() bool { return e.Time.IsZero() }
 
+// isUnconfirmed reports whether the entry is the first draft of its run. A run writes that draft before it knows whether thinning has spared
+// the inherited files, so the files may be missing, or about to be removed.
+func (e *Entry) isUnconfirmed() bool { return e.name == draftName(e.Run, 1) }
+
+func draftName(run string, number int) string {
+	return fmt.Sprintf("%s/%s.draft-%08d", pointsDir, run, number)
+}
+
 func (r *Repo) entries(ctx context.Context) (all []Entry, err error) {
 	var files []Entry
 	for file, err := range r.Target.List(ctx, pointsDir) {

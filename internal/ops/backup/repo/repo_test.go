@@ -239,6 +239,29 @@ func TestAMissingFileIsNotInherited(t *testing.T) {
 	}
 }
 
+// A run has read its parent, thinning has removed the parent and begun to remove its files, and the run has written its first draft.
+func TestAFirstDraftIsNotReliedOn(t *testing.T) {
+	ctx, r := t.Context(), &Repo{Target: target.Dir(t.TempDir())}
+	addPoint(t, r, false)
+	parent := must(r.Points(ctx))[0]
+	late := must(r.Begin(ctx, cluster, false))
+	check(t, r.Target.Remove(ctx, parent.name))
+
+	if _, err := r.Begin(ctx, "f"+cluster[1:], false); err == nil {
+		t.Error("another cluster may use the target")
+	}
+	next := must(r.Begin(ctx, cluster, false))
+	if len(next.Draft.Volumes) > 0 {
+		t.Errorf("the next run inherits files that are being removed: %+v", next.Draft.Volumes)
+	}
+	next.Abort(ctx)
+
+	check(t, r.Target.Remove(ctx, late.Draft.Volumes[0].Log.Index.name()))
+	addPoint(t, r, true)
+	must(r.Thin(ctx, Keep{"": 1}))
+	wantIntact(t, r, 1, 2)
+}
+
 type lockedTarget struct{ target.Dir }
 
 func (lockedTarget) Remove(context.Context, string) error { return target.ErrLocked }

@@ -93,19 +93,25 @@ func (r *Repo) newRun() *Run {
 	return run
 }
 
-// latest returns the point or draft that was written last and is not damaged. Its name is "" if there is none.
+// latest returns the point or confirmed draft that was written last and is not damaged. If there is none, the name is "", and the result
+// at most names a cluster.
 func (r *Repo) latest(ctx context.Context) (name string, _ *Point, _ error) {
 	all, err := r.entries(ctx)
 	if err != nil {
 		return "", nil, err
 	}
 	slices.SortFunc(all, func(a, b Entry) int { return cmp.Or(b.modified.Compare(a.modified), b.Time.Compare(a.Time)) })
+	empty := &Point{}
 	for _, e := range all {
-		if p, err := r.Load(ctx, e); !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrDamaged) {
+		switch p, err := r.Load(ctx, e); {
+		case errors.Is(err, fs.ErrNotExist), errors.Is(err, ErrDamaged):
+		case err == nil && e.isUnconfirmed():
+			empty.Masters.Cluster = p.Masters.Cluster
+		default:
 			return e.name, p, err
 		}
 	}
-	return "", &Point{}, nil
+	return "", empty, nil
 }
 
 // checkCluster keeps the points of two clusters apart. Otherwise a trial of a restore could thin the points of production away.
@@ -175,7 +181,7 @@ func (run *Run) Save(ctx context.Context) error { return run.advance(ctx, run.ne
 
 func (run *Run) nextDraft() string {
 	run.drafts++
-	return fmt.Sprintf("%s/%s.draft-%08d", pointsDir, run.ID, run.drafts)
+	return draftName(run.ID, run.drafts)
 }
 
 // Publish makes the draft a point, and ends the run.

@@ -163,6 +163,9 @@ func (r *Repo) visit(ctx context.Context, e Entry, seen refSet, segment func(Seg
 			}
 		}
 		if errors.Is(err, ErrDamaged) {
+			if e.isUnconfirmed() { // its run will not keep this chain
+				continue
+			}
 			if _, gone := r.Target.Get(ctx, e.name); errors.Is(gone, fs.ErrNotExist) {
 				return gone
 			}
