@@ -76,10 +76,19 @@ func openSite(m *master, addrs []string, disks []vfs.FS) (*site, error) {
 		}
 		s.servers = append(s.servers, started)
 	}
-	if m.get().Epoch == 0 {
-		if err := s.create(); err != nil {
-			return nil, errors.Join(err, s.close())
+	if m.get().Epoch > 0 {
+		return s, nil
+	}
+	if slices.ContainsFunc(s.servers, s.has) {
+		// Masters never use an id twice, but these tests do. The servers restart, or else a message about the deleted volume that is still
+		// under way would give its later epoch to the new volume.
+		if err := errors.Join(s.deleteCopies(), s.close()); err != nil {
+			return nil, err
 		}
+		return openSite(m, addrs, disks)
+	}
+	if err := s.create(); err != nil {
+		return nil, errors.Join(err, s.close())
 	}
 	return s, nil
 }
@@ -88,7 +97,7 @@ func newClient() *http.Client {
 	return &http.Client{Timeout: patience, Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
 }
 
-func (s *site) create() error {
+func (s *site) deleteCopies() error {
 	for _, at := range s.servers {
 		if s.has(at) {
 			if err := s.order(at, wire.PathVolumeDelete, wire.DeleteVolume{ID: volumeID}, nil); err != nil {
@@ -96,6 +105,10 @@ func (s *site) create() error {
 			}
 		}
 	}
+	return nil
+}
+
+func (s *site) create() error {
 	n := len(s.servers)
 	first := wire.VolumeConfig{ID: volumeID, Epoch: 1, Primary: names[0], Members: names[:n], Copies: n}
 	s.master.set(first)
