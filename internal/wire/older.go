@@ -147,6 +147,7 @@ var refusalWords = []struct {
 	{RefusedNoEntry, func(message, words string) bool { return message == words }, "not found"},
 	{RefusedNoRoute, strings.Contains, "no path of the master"},
 	{RefusedNoSecret, strings.HasPrefix, "this needs the secret of the cluster"},
+	{RefusedVolumeFull, strings.HasPrefix, "the volume is full"},
 	{RefusedNoAction, strings.HasPrefix, "this needs the key of a user with the action"},
 	{RefusedNoAction, strings.Contains, "may not do this: it needs the action"},
 	{RefusedOnlyTLS, strings.Contains, "speaks TLS only"},
