@@ -123,7 +123,6 @@ func TestErasureByAnOperator(t *testing.T) {
 	if o.assignedVolume() == fmt.Sprint(o.id) {
 		t.Error("a coded volume is assigned")
 	}
-	o.post("/server/drain?server="+v.Shards[3].Server, http.StatusConflict, "needs a volume server of its own")
 	o.post("/vol/copies?volumeId=ID&replication=002", http.StatusConflict, "erasure-coded")
 	o.post("/vol/copies?volumeId=ID&replication=000", http.StatusOK, `"unchanged":1`)
 
@@ -272,4 +271,22 @@ func TestLostCodedVolumeIsForgotten(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// A volume whose shards are on all servers gets a narrower scheme when one server is drained, unless its scheme is fixed.
+func TestDrainNarrowsAScheme(t *testing.T) {
+	t.Parallel()
+	o := newErasureOperator(t, 4)
+	o.post("/vol/erasure/set?volumeId=ID&policy=3+1", http.StatusOK, "")
+	leaving := o.await(client.ErasureCoded, "3+1", 2).Shards[3].Server
+	o.post("/server/drain?server="+leaving, http.StatusConflict, "needs a volume server of its own")
+
+	o.post("/vol/erasure/set?volumeId=ID&policy=auto", http.StatusOK, "")
+	testcluster.WaitFor(t, "the server is drained", func() error {
+		if d, err := o.client.DrainServer(t.Context(), leaving, false); err != nil || d.Left > 0 {
+			return fmt.Errorf("%+v, %w", d, err)
+		}
+		return nil
+	})
+	o.await(client.ErasureCoded, "2+1", 2)
 }
