@@ -286,6 +286,9 @@ func (c *diskForget) Run(ctx context.Context, e *Env) error {
 		})
 	}
 	plan := fmt.Sprintf("What only %s on %s has is lost", c.dir, c.server)
+	if d.Use == wire.DiskDrained {
+		plan = fmt.Sprintf("%s on %s is drained, so nothing is lost. The server no longer uses it", c.dir, c.server)
+	}
 	if d.Volumes > 0 && d.IsBroken() {
 		plan += fmt.Sprintf(": it serves the only copy of %s, which %s may still save", count(d.Volumes, "volume"), e.advice.Name("disk.drain"))
 	}

@@ -93,7 +93,7 @@ func TestDrainNarrowsTheScheme(t *testing.T) {
 	}
 }
 
-// TestSpaceSim lets random stores fill, lose, gain and give up disks. What the masters accept must end, and what they promise must fit.
+// TestSpaceSim lets random stores fill, lose, gain and give up disks, and restores them. What the masters accept must end, and what they promise must fit.
 func TestSpaceSim(t *testing.T) {
 	t.Parallel()
 	for i := range uint64(*simSeeds) {
@@ -118,7 +118,7 @@ func liveRandomly(t *testing.T, rng *rand.Rand) {
 	s := newSimStore(t, losses, max(*simVolumes, 16*count), machines...)
 	s.fillTo(s.usable() * (70 + rng.Int64N(30)) / 100)
 	for range 4 {
-		switch d := s.disks[rng.IntN(len(s.disks))]; rng.IntN(6) {
+		switch d := s.disks[rng.IntN(len(s.disks))]; rng.IntN(7) {
 		case 0:
 			t.Log("fill, delete, and fill again")
 			s.fill()
@@ -143,6 +143,11 @@ func liveRandomly(t *testing.T, rng *rand.Rand) {
 			t.Log("delete")
 			s.remove(0.1 + 0.4*rng.Float64())
 			s.rest()
+		case 6:
+			if s.data < s.usable()*95/100 {
+				t.Log("restore onto equal disks")
+				s = s.restored()
+			}
 		}
 		s.wantWhole()
 	}

@@ -42,10 +42,16 @@ type simStore struct {
 // newSimStore starts a store that is to survive some losses, or with 0 a store with two copies and -erasure=auto. Each list has the disks of
 // one machine, in terabytes. The size of volumes is chosen so that the disks hold about so many.
 func newSimStore(t *testing.T, losses, volumes int, machines ...[]int64) *simStore {
-	s := &simStore{t: t, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}}
+	var limit int64
 	for _, size := range slices.Concat(machines...) {
-		s.limit += size * terabyte / int64(volumes)
+		limit += size * terabyte / int64(volumes)
 	}
+	return startSimStore(t, losses, limit, machines...)
+}
+
+// startSimStore is newSimStore with a given limit for the size of volumes.
+func startSimStore(t *testing.T, losses int, limit int64, machines ...[]int64) *simStore {
+	s := &simStore{t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}}
 	s.Fixture = termtest.NewWith(t, func(n *node.Node) {
 		n.Orders, n.Metrics = s, termtest.Counters()
 		n.Cfg.VolumeSizeLimitBytes, n.Cfg.GarbageThreshold, n.Cfg.ErasureAfter = uint64(s.limit), 0.3, 7*24*time.Hour

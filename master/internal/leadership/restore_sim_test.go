@@ -1,0 +1,97 @@
+//go:build integration && long
+
+package leadership
+
+import (
+	"cmp"
+	"slices"
+	"testing"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+// hardware returns the sizes of the disks in terabytes, by machine.
+func (s *simStore) hardware() (machines [][]int64) {
+	var names []string
+	for _, d := range s.disks {
+		if !slices.Contains(names, d.machine) {
+			names, machines = append(names, d.machine), append(machines, nil)
+		}
+		i := slices.Index(names, d.machine)
+		machines[i] = append(machines[i], d.total/terabyte)
+	}
+	return machines
+}
+
+// logs returns the sizes of the volumes as a backup has them, the largest first.
+func (s *simStore) logs() (sizes []uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for v := range s.Machine.View().Volumes() {
+		if c := s.byName[string(v.Primary)].copies[uint32(v.ID)]; c.SizeBytes > c.DeletedByteCount {
+			sizes = append(sizes, c.SizeBytes-c.DeletedByteCount)
+		}
+	}
+	slices.SortFunc(sizes, func(a, b uint64) int { return cmp.Compare(b, a) })
+	return sizes
+}
+
+// restored returns a new store on equal hardware, into which the volumes were restored. It takes the steps that weed restore takes when
+// space is short: one volume at a time goes to the emptiest disk, gets its copies, and is encoded.
+func (s *simStore) restored() *simStore {
+	s.t.Helper()
+	twin := startSimStore(s.t, s.Losses(), s.limit, s.hardware()...)
+	sizes, id := s.logs(), blob.VolumeID(0)
+	twin.run(func() {
+		if v, known := twin.Machine.Volume(id); id != 0 && (!known || !twin.finish(v)) || int(id) == len(sizes) {
+			return
+		}
+		if twin.receive(id+1, sizes[id]) {
+			id++
+		}
+	})
+	if twin.wantWhole(); int(id) < len(sizes) {
+		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", id, len(sizes), twin)
+	}
+	return twin
+}
+
+// receive gives a volume to the disk with the most free space, if that is enough.
+func (s *simStore) receive(id blob.VolumeID, bytes uint64) bool {
+	placement := placementOf(s.DefaultPlacement().String())
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	d := slices.MaxFunc(s.disks, func(a, b *simDisk) int { return cmp.Compare(a.describe().SpareBytes, b.describe().SpareBytes) })
+	if d.takes(bytes, false) != nil {
+		return false
+	}
+	d.copies[uint32(id)] = &simCopy{VolumeInfo: wire.VolumeInfo{ID: uint32(id), Version: 3, ReplicaPlacement: placement, SizeBytes: bytes,
+		LogLength: bytes, FileCount: 1, ModifiedAtSecond: s.Now().Unix()}}
+	s.data, s.changes = s.data+int64(bytes), s.changes+1
+	return true
+}
+
+// finish takes the next step for a restored volume, and reports whether the volume is encoded.
+func (s *simStore) finish(v *state.Volume) bool {
+	if len(v.Members) < v.Copies() {
+		s.leader.Repair.RepairAll(func(*state.Volume) string { return "" })
+		return false
+	}
+	if err := s.leader.Erasure.SetWish(v, state.Policy{Mode: state.Auto}); err != nil {
+		return true // no scheme fits, so the volume keeps its copies
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !slices.ContainsFunc(v.Members, func(m state.ServerID) bool { return s.byName[string(m)].copies[uint32(v.ID)].Code == 0 })
+}
+
+func TestFullStoreFitsEqualDisks(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 2, 80, equal(5, 8))
+	s.fillTo(s.usable() * 95 / 100)
+	if twin := s.restored(); twin.data != s.data || twin.usable() < s.usable()*9/10 {
+		t.Errorf("%d of %d bytes are restored, and %d of %d are usable\n%s", twin.data, s.data, twin.usable(), s.usable(), twin)
+	}
+}
