@@ -22,6 +22,10 @@ type Config struct {
 	// Masters are the addresses (host:port) of the masters. A Client without any can still make the calls
 	// that name a server: Forward, PostJSON, UploadTo.
 	Masters []string
+	// DataCenter is where the client runs. Reads try the copies there first, and Assign prefers volumes that have a copy there.
+	DataCenter string
+	// UsePublicURLs makes the client reach volume servers at their public URLs, as from outside the cluster's network.
+	UsePublicURLs bool
 	// MaxConnsPerHost bounds the connections to one server, busy ones and idle ones; a call that needs one
 	// more waits for it. An open Download holds one. Default 256.
 	MaxConnsPerHost int

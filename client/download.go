@@ -201,24 +201,32 @@ func target(o *outgoing, location string) (host, path string, err error) {
 }
 
 func (c *Client) newDownload(ctx context.Context, cn *conn, o *outgoing, fid string, bytesOnly bool) (*Download, error) {
-	d := &Download{Meta: extentOf(cn), ctx: ctx, c: c, cn: cn, host: o.host, fid: fid}
-	n, err := cn.length(o.method)
-	if err == nil && len(cn.head.Peek(fasthttp.HeaderContentRange)) == 0 &&
-		cn.head.StatusCode() == http.StatusPartialContent {
-		err = errors.New("a partial response has no range")
+	if cn.head.StatusCode() == http.StatusPartialContent && len(cn.head.Peek(fasthttp.HeaderContentRange)) == 0 {
+		cn.finish(false)
+		return nil, c.cause(ctx, o.host, errors.New("a partial response has no range"))
 	}
+	if bytesOnly {
+		return c.openBody(ctx, cn, o, fid)
+	}
+	meta, header := metaOf(cn), map[string]string{} // before an empty body gives the connection back
+	for name, value := range cn.head.All() {
+		header[string(name)] = string(value)
+	}
+	d, err := c.openBody(ctx, cn, o, fid)
+	if err == nil {
+		d.Meta, d.Header = meta, header
+	}
+	return d, err
+}
+
+// openBody returns the body of a response whose headers have been read.
+func (c *Client) openBody(ctx context.Context, cn *conn, o *outgoing, fid string) (*Download, error) {
+	n, err := cn.length(o.method)
 	if err != nil {
 		cn.finish(false)
 		return nil, c.cause(ctx, o.host, err)
 	}
-	if !bytesOnly {
-		d.describe(cn)
-		d.Header = make(map[string]string)
-		for name, value := range cn.head.All() {
-			d.Header[string(name)] = string(value)
-		}
-	}
-	d.left = n
+	d := &Download{Meta: extentOf(cn), ctx: ctx, c: c, cn: cn, host: o.host, fid: fid, left: n}
 	switch {
 	case n == 0:
 		d.end(io.EOF, true)

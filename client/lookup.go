@@ -73,6 +73,9 @@ func (c *Client) askLocations(volume string) (lookupEntry, error) {
 	case err == nil && len(answer.Locations) == 0:
 		err = fmt.Errorf("%w: no server holds the volume", ErrNotFound)
 	}
+	for i := 0; c.cfg.UsePublicURLs && i < len(answer.Locations); i++ {
+		answer.Locations[i].URL = answer.Locations[i].PublicURL
+	}
 	return lookupEntry{locs: answer.Locations, at: at}, err
 }
 
@@ -125,12 +128,29 @@ func (l *lookupCache) forget(volume uint32, at time.Time) {
 	l.mu.Unlock()
 }
 
-// order returns the locations in the order in which reads try them: beginning with another one each time.
+// order returns the locations in the order in which reads try them: the locations in the client's data center first, and within each
+// group beginning with another one each time.
 func (c *Client) order(locs []Location) []Location {
 	if len(locs) < 2 {
 		return locs
 	}
-	first := int(c.replica.Add(1) % uint32(len(locs)))
+	turn := c.replica.Add(1)
+	if c.cfg.DataCenter == "" {
+		return rotated(locs, turn)
+	}
+	var near, far []Location
+	for _, l := range locs {
+		if l.DataCenter == c.cfg.DataCenter {
+			near = append(near, l)
+		} else {
+			far = append(far, l)
+		}
+	}
+	return append(rotated(near, turn), rotated(far, turn)...)
+}
+
+func rotated(locs []Location, turn uint32) []Location {
+	first := int(turn % uint32(max(len(locs), 1)))
 	return slices.Concat(locs[first:], locs[:first])
 }
 

@@ -27,6 +27,8 @@ type AssignOptions struct {
 	Near string
 	// Streams says, with Near, that large blobs are written in parallel. The masters then take turns over two volumes of each disk.
 	Streams bool
+
+	nearDataCenter string // see Config.DataCenter
 }
 
 // Assignment is a place to write to.
@@ -54,11 +56,15 @@ func (a Assignment) At(i int) string {
 func (c *Client) Assign(ctx context.Context, opts AssignOptions) (Assignment, error) {
 	var a Assignment
 	var token string
+	opts.nearDataCenter = c.cfg.DataCenter
 	if err := c.callMaster(ctx, outgoing{method: fasthttp.MethodGet, path: "/dir/assign" + opts.query(), idempotent: true, given: &token}, &a); err != nil {
 		return Assignment{}, fmt.Errorf("assign: %w", err)
 	}
 	if a.FID == "" || a.URL == "" {
 		return Assignment{}, fmt.Errorf("assign: %w: the master named no fid", ErrUnavailable)
+	}
+	if c.cfg.UsePublicURLs {
+		a.URL = a.PublicURL
 	}
 	if token != "" {
 		c.tokens.keep(token, &a)
@@ -91,6 +97,7 @@ func (o *AssignOptions) query() string {
 	add("rack", o.Rack)
 	add("dataNode", o.DataNode)
 	add("near", o.Near)
+	add("nearDataCenter", o.nearDataCenter)
 	if o.Streams {
 		add("streams", "true")
 	}

@@ -16,6 +16,10 @@ func TestForeignFlags(t *testing.T) {
 		"filer -encryptVolumeData":                                                "-encryptVolumeData of SeaweedFS is not supported",
 		"server -volume.port.public=80":                                           "-volume.port.public of SeaweedFS is not supported",
 		"volume -disk=ssd":                                                        "-disk of SeaweedFS is not supported",
+		"benchmark -readOnly -fsync -maxCpu 2 -disk=":                             "benchmark --write=false",
+		"benchmark -writeOnly=false -debug":                                       "benchmark --read=true",
+		"upload -disk=ssd":                                                        "-disk of SeaweedFS is not supported",
+		"upload -readOnly":                                                        "unknown flag -readOnly",
 		"upload -metricsPort=1":                                                   "unknown flag -metricsPort",
 	} {
 		root, notes := newRoot(), new(strings.Builder)

@@ -49,6 +49,8 @@ func newUpload() *cobra.Command {
 	flags.StringVar(&cfg.Replication, "replication", "", "The replication, as three digits `xyz`. The default is the masters' default.")
 	flags.StringVar(&cfg.Collection, "collection", "", "The `name` of the collection to write to.")
 	flags.StringVar(&cfg.TTL, "ttl", "", "The `time` to live, such as 3m, 4h, 5d, 6w, 7M or 8y. By default files do not expire.")
+	flags.StringVar(&cfg.DataCenter, "dataCenter", "", "The `name` of a data center that must have a copy.")
+	flags.BoolVar(&masters.usePublicURLs, "usePublicUrl", false, "Upload to the -publicUrl of the volume servers, as from outside their network.")
 	flags.IntVar(&cfg.MaxMB, "maxMB", 32, "Split a file that is larger than this size in `MB` into chunks. 0 never splits.")
 	return command
 }
@@ -80,6 +82,8 @@ func checkUpload(cfg files.UploadConfig) error {
 type clusterFlags struct {
 	masters string
 	login   loginFlags
+
+	usePublicURLs bool
 }
 
 func (f *clusterFlags) register(flags *pflag.FlagSet) {
@@ -92,7 +96,9 @@ func (f *clusterFlags) config() (client.Config, error) {
 	if err != nil {
 		return client.Config{}, err
 	}
-	return f.login.config(addresses)
+	cfg, err := f.login.config(addresses)
+	cfg.UsePublicURLs = f.usePublicURLs
+	return cfg, err
 }
 
 // withClient calls do with a client of the cluster.

@@ -56,10 +56,13 @@ func NewBackend(cfg Config, deps Deps) (_ *Backend, err error) {
 	guard.Users, cfg.Guard = deps.Keys, &guard
 	guard.Register(deps.Registry)
 	b := &Backend{cfg: cfg, deps: deps}
-	if b.parts.Client, err = client.New(client.Config{Masters: cfg.Masters, MaxGetBytes: httpapi.SmallReadBytes, Local: cfg.Local, Trust: guard.Peers()}); err != nil {
+	forReads := client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Local: cfg.Local, Trust: guard.Peers()}
+	forUploads := forReads
+	forReads.MaxGetBytes, forUploads.RetryWait = httpapi.SmallReadBytes, -1
+	if b.parts.Client, err = client.New(forReads); err != nil {
 		return nil, err
 	}
-	if b.uploads, err = client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Local: cfg.Local, Trust: guard.Peers()}); err != nil {
+	if b.uploads, err = client.New(forUploads); err != nil {
 		return nil, errors.Join(err, b.parts.Client.Close())
 	}
 	b.parts.Life, b.end = context.WithCancel(context.Background())
@@ -97,7 +100,7 @@ func (b *Backend) connect() {
 	p.Dumper = &dump.Dumper{Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets}
 	b.api = httpapi.New(httpapi.Config{ChunkBytes: cfg.ChunkBytes, BufferBytes: cfg.BufferBytes, DirListLimit: cfg.DirListLimit, MaxConns: cfg.MaxConns,
 		IdleTimeout: cfg.IdleTimeout, FillTime: cfg.FillTime, DrainTimeout: cfg.DrainTimeout, RedirectOnRead: cfg.RedirectOnRead,
-		DisableDirListing: cfg.DisableDirListing, SeaweedAnswers: cfg.SeaweedAnswers, Version: cfg.Version, Guard: cfg.Guard,
+		DisableDirListing: cfg.DisableDirListing, SeaweedAnswers: cfg.SeaweedAnswers, Version: cfg.Version, Gateway: cfg.Gateway, Guard: cfg.Guard,
 		Keys: b.deps.Keys, Console: b.deps.Console, Registry: b.deps.Registry}, b.parts)
 }
 

@@ -71,6 +71,10 @@ type Config struct {
 	Local   client.Local // a volume server in this process, which needs no connection; nil for none
 	// Near is the volume server (host:port) or the machine beside this process. Chunks go to volumes that it leads, where that is possible.
 	Near string
+	// DataCenter is where this process runs, or "". Reads try the copies there first, and chunks go to volumes that have a copy there.
+	DataCenter string
+	// Gateway is the host:port of an S3 gateway in this process, or "". An S3 client at the filer's port is told that port.
+	Gateway string
 }
 
 // Deps are what a filer works with.

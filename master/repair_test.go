@@ -468,3 +468,21 @@ func TestSurplusMember(t *testing.T) {
 		t.Fatal("another primary:", f.record(1))
 	}
 }
+
+// Two racks have two servers each, and a server of the volume's rack dies.
+func TestRepairMovesToARackWithEnoughServers(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = time.Minute })
+	a, b, _ := paired(f, 0)
+	c, abroad := f.joined("dc1", "r2", 40), []*volumeServer{f.joined("dc2", "r1", 40), f.joined("dc2", "r1", 40)}
+	b.leave()
+	a.drop(1, b.url)
+	a.beat(false)
+	f.pass(2*time.Minute, append(abroad, a, c)...)
+	f.wantHolders(1, a) // r2 has only one server yet, and the volume must not leave its data center
+	d := f.joined("dc1", "r2", 40)
+	for range 6 {
+		f.pulses(1, append(abroad, a, c, d)...)
+	}
+	f.wantHolders(1, c, d)
+	f.expect("the old copy to be deleted, and the volume to be writable", a.holds() == 0 && slices.Equal(f.writables(), []uint32{1}))
+}

@@ -55,19 +55,22 @@ func (v *Volume) expired(n *Needle) bool { return v.ExpiredAt(n, v.cfg.Now()) }
 // ExpiredAt says whether a needle's time to live is over. It counts from the append, or in volumes that do
 // not know that, from the last modification.
 func (v *Volume) ExpiredAt(n *Needle, now time.Time) bool {
+	end, expires := v.expiryOf(n)
+	return expires && !now.Before(end)
+}
+
+func (v *Volume) expiryOf(n *Needle) (end time.Time, expires bool) {
 	ttl := n.TTL
 	if ttl.IsZero() {
-		if ttl = v.superblock.TTL; ttl.IsZero() {
-			return false
-		}
+		ttl = v.superblock.TTL
 	}
-	born := time.Unix(n.LastModified, 0)
-	if n.AppendAtNs != 0 {
-		born = time.Unix(0, int64(n.AppendAtNs))
-	} else if n.LastModified == 0 {
-		return false
+	switch {
+	case ttl.IsZero(), n.AppendAtNs == 0 && n.LastModified == 0:
+		return end, false
+	case n.AppendAtNs != 0:
+		return time.Unix(0, int64(n.AppendAtNs)).Add(ttl.Duration()), true
 	}
-	return now.Sub(born) >= ttl.Duration()
+	return time.Unix(n.LastModified, 0).Add(ttl.Duration()), true
 }
 
 // OffsetOf returns where in the log the live needle under key begins, in bytes.

@@ -28,7 +28,13 @@ type LiveNeedle struct {
 // compared with its checksum. Appends and reads go on meanwhile: what is deleted or replaced may be among them or not.
 // Errors are those of pace, which may be nil, or ErrClosed; what can't be read is not one.
 func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle) bool) error {
-	c := v.content.Load() // of one log, also if it is compacted meanwhile
+	return v.walkLive(v.content.Load(), from, end, verify, pace, func(n LiveNeedle, _ Size) bool {
+		return n.Damage == "" && v.expired(&n.Needle) || f(n)
+	})
+}
+
+// walkLive is Live with the expired needles, for one log, also if that is compacted meanwhile.
+func (v *Volume) walkLive(c *content, from, end int64, verify bool, pace Pace, f func(LiveNeedle, Size) bool) error {
 	file := c.dat
 	if coded, ok := file.(*codedFile); ok {
 		file = &readAhead{codedFile: coded}
@@ -53,10 +59,8 @@ func (v *Volume) Live(from, end int64, verify bool, pace Pace, f func(LiveNeedle
 				return v.closedError(err)
 			case err != nil:
 				n.Damage, n.Lost = err.Error(), errors.Is(err, erasure.ErrLost)
-			case v.expired(&n.Needle):
-				continue
 			}
-			if !f(n) {
+			if !f(n, Size(loc.Size)) {
 				return nil
 			}
 		}

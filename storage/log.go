@@ -224,6 +224,9 @@ func (l *Log) accept(batch []*Change, noPuts error) (end int64) {
 		if l.v.superblock.Version == Version3 {
 			c.Needle.AppendAtNs = at
 		}
+		if !c.Delete {
+			l.v.NoteExpiry(c.Needle)
+		}
 		c.entry = idxfile.EntryOf(record.Header{Key: c.Needle.Key, Size: c.rec.Size}, end, c.rec.Sum())
 		c.offset = end + skipped
 		end += c.rec.Length

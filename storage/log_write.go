@@ -103,6 +103,8 @@ func (l *Log) parse(b []byte, at int64, old bool, marked *[]Damage) error {
 			return l.checkFront(&r)
 		case verdict == record.Marked:
 			*marked = append(*marked, markedAt(r))
+		case r.Size > 0:
+			l.v.NoteExpiry(&s.Needle)
 		}
 		l.running = record.Running{}
 		e := idxfile.EntryOf(r.Header, l.whole, s.Sum(r))

@@ -33,6 +33,7 @@ type Volume struct {
 	noRoom     atomic.Pointer[vfs.Usage] // of the disk when it had no room for an append, which Store.CheckSpace has not seen yet
 
 	hollowBelow atomic.Int64
+	firstExpiry atomic.Int64 // in Unix seconds, or 0: see FirstExpiry
 	readers     readers
 
 	damagedAtOpen atomic.Bool // see DamagedWhenOpened
@@ -71,7 +72,7 @@ type content struct {
 	suspects
 
 	deletedCount, deletedBytes atomic.Uint64 // of needles that were deleted or replaced
-	expiredBytes               atomic.Uint64 // that the last scrub has met
+	expiredBytes               atomic.Uint64 // that the last scrub or CountExpired has met
 }
 
 // newContent makes a content of what was loaded.

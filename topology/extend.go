@@ -131,6 +131,15 @@ func (s *shopping) completable(at []rackName, missing int) bool {
 	return false
 }
 
+// Fits reports whether copies are in the racks and data centers that a placement asks for, or in a part of them.
+func Fits(p blob.Placement, copies []Location) bool {
+	at := make([]rackName, len(copies))
+	for i := range copies {
+		at[i] = rackName{copies[i].DataCenter, copies[i].Rack}
+	}
+	return fits(p, at)
+}
+
 // fits reports whether copies are at places that are part of what a placement asks for.
 func fits(p blob.Placement, at []rackName) bool {
 	centers := map[string]int{}

@@ -153,6 +153,8 @@ type Presence struct {
 	Extent    Extent
 	Epoch     uint64 // that the copy knows
 	InSync    bool   // it has all that is committed in the epoch on record
+	// DeletedBytes is the garbage in the copy. Copies may differ in the expired blobs that they have counted.
+	DeletedBytes uint64
 	// ShardedBytes is the part of SizeBytes that is in shards. Another copy needs no space for that part.
 	ShardedBytes uint64
 	// Disk is where the copy lies; nil if the server does not tell.
@@ -173,6 +175,7 @@ func (t *Tree) Presence(id blob.VolumeID, server string) Presence {
 	p := Presence{Here: true, Heard: n.heard, Hailed: n.heard || n.hailed}
 	if r := n.volumes[id]; r != nil {
 		p.Holds, p.SizeBytes, p.Extent = true, r.sizeBytes, r.extent()
+		p.DeletedBytes = r.deletedBytes
 		p.ShardedBytes = min(r.coding().shardedBytes, r.sizeBytes)
 		p.Epoch, p.InSync = r.epoch, n.heard && r.epoch == r.volume.epoch && r.inSync
 		if int(r.disk) < len(n.disks) {

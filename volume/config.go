@@ -38,6 +38,7 @@ type Config struct {
 	MinFreePercent      float64       // below it, that disk takes no puts and no new volumes; 0 turns the check off
 	ReserveForVacuum    bool          // see storage.Config.ReserveForCompaction
 	ReadRedirect        bool          // send reads of volumes that are not here to a holder
+	ReadProxy           bool          // with ReadRedirect: fetch such blobs for the reader, instead of redirecting the reader
 	FixOrientation      bool          // turn JPEGs upright as they are stored
 	ScrubBytesPerSecond int64         // rate at which logs are re-read and checked; 0: only on order
 	ScrubEvery          time.Duration // how often each volume's turn comes; 24 h

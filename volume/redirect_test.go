@@ -135,3 +135,25 @@ func TestNotFoundLooksAlike(t *testing.T) {
 		}
 	}
 }
+
+func TestReadsAreProxied(t *testing.T) {
+	holder := start(t, nil)
+	n := run(t, func(c *Config) { c.URL, c.ReadProxy = "self:1", true })
+	n.master.hold("3", "self:1", holder.addr)
+	large, text := noise(3<<20, 1), strings.Repeat("some text ", 20_000)
+	holder.put(fid, large, "Seaweed-Owner", "me")
+	holder.upload("/3,02637037d6", "a.txt", text)
+	etag := n.get(fid).want(200).is(large).has("Owner", "me").Header.Get("ETag")
+	n.do("HEAD", fid, "").want(200).has("Content-Length", fmt.Sprint(len(large)), "ETag", etag)
+	n.get(fid, "Range", "bytes=5-9").want(206).is(large[5:10])
+	n.get(fid, "Range", "bytes=0-0,9-9").want(206).says("Content-Range: bytes 9-9/")
+	n.get(fid, "Range", "bytes=99999999-").want(416)
+	n.get(fid, "If-None-Match", etag).want(304).is("")
+	n.get("/3,02637037d6?dl=1").want(200).is(text).has("Content-Disposition", `attachment; filename="a.txt"`)
+	n.get("/3,02637037d6", "Accept-Encoding", "gzip").want(200).has("Content-Encoding", "gzip")
+	n.get("/3,03637037d6").want(404)
+	n.get(fid, wire.HeaderPassedOn, "1").want(301) // another proxy has asked
+
+	holder.stop()
+	n.get(fid).want(503).has("Retry-After", "1")
+}

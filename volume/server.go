@@ -25,6 +25,7 @@ import (
 	"weed/volume/internal/blobapi"
 	"weed/volume/internal/core"
 	"weed/volume/internal/disks"
+	"weed/volume/internal/expiry"
 	"weed/volume/internal/foreign"
 	"weed/volume/internal/heal"
 	"weed/volume/internal/heartbeat"
@@ -39,6 +40,7 @@ type Server struct {
 	cfg       Config
 	node      *core.Node
 	reporting *client.Client // for what masters are told and asked about volumes
+	proxying  *client.Client // see blobapi.Config.Proxy
 	metrics   *metrics
 
 	// Limits on the memory of all requests together.
@@ -50,6 +52,7 @@ type Server struct {
 	beat         *heartbeat.Reporter
 	scrub        *scrub.Scrubber
 	vacuum       *vacuum.Compactor
+	expiry       *expiry.Counter
 	preparations *foreign.Preparations
 	network      *shards.Network
 	shards       *shards.Worker
@@ -80,6 +83,9 @@ func New(cfg Config) (*Server, error) {
 	}
 	if s.reporting, err = client.New(client.Config{MaxConnsPerHost: report.Connections, Trust: cfg.Guard.Peers()}); err != nil {
 		return nil, errors.Join(err, peers.Close())
+	}
+	if s.proxying, err = client.New(client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Trust: cfg.Guard.Peers()}); err != nil {
+		return nil, errors.Join(err, peers.Close(), s.reporting.Close())
 	}
 	s.node = core.New(cfg.Logger, cfg.Guard, peers)
 	s.assemble()
@@ -116,14 +122,19 @@ func (s *Server) assemble() {
 	s.shards = shards.NewWorker(s.node, s.network, limit, len(cfg.Dirs))
 	s.shards.Damaged, s.scrub.Shards = s.scrub.Order, s.shards.Scrub
 	s.shards.IsLost, s.scrub.Changed = healer.IsLost, s.beat.Kick
+	s.expiry = expiry.New(expiry.Config{Pulse: cfg.Pulse, Now: cfg.Now}, s.node)
+	proxy := s.proxying
+	if !cfg.ReadProxy {
+		proxy = nil
+	}
 	s.blobs = blobapi.New(blobapi.Config{
-		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, FixOrientation: cfg.FixOrientation,
+		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, Proxy: proxy, FixOrientation: cfg.FixOrientation,
 		Budget: s.budget, Deflating: s.deflating, Images: s.images,
 		CodedBuffers: semaphore.NewWeighted(cfg.UploadBudgetBytes / 4 / blobapi.CodedBufferBytes),
 	}, s.node, s.beat, healer, &s.metrics.Counters)
 	s.pages = adminapi.Pages(adminapi.Config{
 		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,
-		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Preparations: s.preparations, Shards: s.shards,
+		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Expiry: s.expiry, Preparations: s.preparations, Shards: s.shards,
 		RepairFromOrphan: healer.RepairFromOrphan,
 		CommandDisk:      func(c wire.DiskCommand) (wire.DiskAnswer, error) { return s.disks.Load().Command(c) },
 	})
@@ -142,7 +153,7 @@ func (s *Server) Run(ctx context.Context) error {
 			err = errors.Join(copyError(copyOf), err)
 		}
 		if name = otherName; name == "" || err != nil || ctx.Err() != nil {
-			return errors.Join(err, s.node.Client.Close(), s.reporting.Close())
+			return errors.Join(err, s.node.Client.Close(), s.reporting.Close(), s.proxying.Close())
 		}
 	}
 }
@@ -181,6 +192,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	group.Go(func() { s.beat.WatchSpace(beside) })
 	group.Go(func() { s.scrub.Run(beside) })
 	group.Go(func() { s.vacuum.Run(beside) })
+	group.Go(func() { s.expiry.Run(beside) })
 	group.Go(func() { s.network.Run(beside) })
 	group.Go(func() { s.catchUp.Run(beside) })
 	manager := s.disks.Load()

@@ -1,12 +1,14 @@
 package volume
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 )
 
@@ -103,4 +105,59 @@ func TestTTLOfChunks(t *testing.T) {
 	n.get(fid).want(200).is("chunk")
 	passed.Store(int64(3*time.Minute + time.Second))
 	n.get(fid).want(404)
+}
+
+func (n *node) garbage() uint64 {
+	v, _ := n.node.Store.Volume(3)
+	return v.Status().DeletedBytes
+}
+
+// countExpired sends the command of a vacuum by hand.
+func (n *node) countExpired() {
+	n.t.Helper()
+	for order := (wire.CountExpired{Running: true}); order.Running; {
+		body, _ := json.Marshal(order)
+		order = wire.CountExpired{}
+		n.do("POST", wire.PathVolumeExpired, string(body)).want(200).json(&order)
+	}
+}
+
+func TestExpiredBlobsBecomeGarbage(t *testing.T) {
+	var passed atomic.Int64 // minutes
+	disk := vfs.NewMem()
+	configure := func(c *Config) {
+		c.FS, c.Pulse, c.MinFreePercent = disk, 10*time.Millisecond, 10
+		c.Now = func() time.Time { return time.Unix(1_700_000_000+60*passed.Load(), 0) }
+	}
+	n := start(t, configure)
+	n.put(fid+"?ttl=3m", noise(100_000, 1))
+	n.put("/3,02637037d6?ttl=1h", noise(200_000, 2))
+	n.put("/3,03637037d6", noise(400_000, 3))
+	passed.Store(4)
+	if n.countExpired(); n.garbage()/1000 != 100 {
+		t.Errorf("a vacuum by hand finds %d bytes of garbage", n.garbage())
+	}
+
+	// After a restart nobody asks, and no scrub runs. The disk fills.
+	n.stop()
+	passed.Store(61)
+	n = run(t, configure)
+	usage, err := disk.Usage("/data")
+	if err != nil || n.garbage() != 0 {
+		t.Fatalf("%d bytes are counted on a disk with free space: %v", n.garbage(), err)
+	}
+	disk.SetCapacity((usage.TotalBytes - usage.FreeBytes) * 100 / 95)
+	eventually(t, "the expired blobs are counted", func() bool { return n.garbage()/1000 == 300 })
+}
+
+func TestEveryCopyKnowsWhenBlobsExpire(t *testing.T) {
+	p := pairUpWith(t, "", func(_ int, c *Config) { c.Now = func() time.Time { return time.Unix(1_700_000_000, 0) } })
+	p.nodes[0].put("/3,02637037d6?ttl=1h", "later")
+	p.nodes[0].put("/3,03637037d6?ttl=2h", "even later")
+	for _, n := range p.nodes {
+		v, _ := n.node.Store.Volume(3)
+		if at, known := v.FirstExpiry(); !known || (at.Unix()+1)/10 != 170_000_360 {
+			t.Errorf("the first blob expires at %d, known: %t", at.Unix(), known)
+		}
+	}
 }

@@ -28,6 +28,7 @@ type UploadConfig struct {
 	Collection  string
 	Replication string // three digits xyz, "" is the masters' default
 	TTL         string // "3m", "4h", "5d" …, "" is for ever
+	DataCenter  string // that must have a copy; "" for any
 }
 
 // Uploaded is what became of one file.
@@ -91,7 +92,7 @@ func (cfg *UploadConfig) names() ([]string, error) {
 }
 
 func (cfg *UploadConfig) assign() client.AssignOptions {
-	return client.AssignOptions{Collection: cfg.Collection, Replication: cfg.Replication, TTL: cfg.TTL}
+	return client.AssignOptions{Collection: cfg.Collection, Replication: cfg.Replication, TTL: cfg.TTL, DataCenter: cfg.DataCenter}
 }
 
 func uploadFile(ctx context.Context, c *client.Client, cfg *UploadConfig, path string, r *Uploaded) (err error) {

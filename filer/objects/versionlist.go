@@ -175,9 +175,10 @@ type VersionOptions struct {
 	Prefix, Delimiter      string
 	AfterKey, AfterVersion string // the markers of S3: what the page before ended with. See Object.Marker
 	Limit                  int    // 1 to 1,000
+	Whole                  bool   // with headers, metadata and tags
 }
 
-// VersionPage is a part of a listing of versions. They have no headers, metadata and tags.
+// VersionPage is a part of a listing of versions.
 type VersionPage struct {
 	Versions []Version
 	Prefixes []string
@@ -197,7 +198,7 @@ func (v Versions) List(ctx context.Context, bucket string, opts VersionOptions) 
 	if err != nil {
 		return VersionPage{}, err
 	}
-	list, err := versionsOf(page.Rows, from, true)
+	list, err := versionsOf(page.Rows, from, !opts.Whole)
 	for i, read := 0, time.Now(); i < len(list) && err == nil; i++ {
 		err = v.contents.crypter.reveal(ctx, &list[i].Object, read)
 	}

@@ -6,6 +6,7 @@ package wire
 import (
 	"maps"
 	"net/url"
+	"time"
 )
 
 // Internal paths between servers. They are not for clients.
@@ -22,6 +23,10 @@ const (
 	// PathVolumeReport has a volume server send a heartbeat now: master -> volume server, POST {} -> {}, once the leader
 	// has heard it, or after a second.
 	PathVolumeReport = "/internal/volume/report"
+
+	// PathVolumeExpired has expired blobs counted as garbage: master -> volume server, POST CountExpired -> CountExpired. Releases up to
+	// 0.5.0 do not know it.
+	PathVolumeExpired = "/internal/volume/expired"
 
 	// PathIdentity tells which volume server answers: GET -> ServerIdentity.
 	PathIdentity = "/internal/identity"
@@ -398,6 +403,14 @@ type VacuumVolume struct {
 	Records uint64 `json:"records,omitempty"`
 	// Class is the iosched.Class of the work, "" for the lowest. Releases up to 0.4.0 ignore it.
 	Class string `json:"class,omitempty"`
+}
+
+// CountExpired asks a server to count the expired blobs of a volume that it leads, or with ID 0 of all such volumes. The response is the
+// command to send next, while it is Running.
+type CountExpired struct {
+	ID      uint32    `json:"id,omitempty"`
+	AsOf    time.Time `json:"asOf,omitzero"` // by the server's clock; the server chooses it at first
+	Running bool      `json:"running,omitempty"`
 }
 
 // Origin tells how a log was compacted: see storage.Origin. Copies of a log with the same one are the same.

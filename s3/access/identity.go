@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"strings"
 
 	"weed/internal/security/auth"
 	"weed/internal/text/jsonfile"
@@ -180,6 +181,7 @@ func ReadIdentities(r io.Reader) (*Identities, error) {
 			s.anonymous = who
 		}
 		for _, c := range one.Credentials {
+			c.AccessKey = strings.TrimSpace(c.AccessKey) // no signature can carry such spaces
 			if _, taken := s.keys[c.AccessKey]; taken || c.AccessKey == "" || c.SecretKey == "" {
 				return nil, fmt.Errorf("identities: %s: a credential needs an accessKey that no other has (%q) and a secretKey", one.Name, c.AccessKey)
 			}

@@ -3,6 +3,7 @@ package request
 import (
 	"strings"
 
+	"weed/internal/http/unserved"
 	"weed/s3/s3err"
 )
 
@@ -45,7 +46,35 @@ func (c *Call) CheckFields() error {
 			}
 		}
 	}
+	return c.checkExtensions()
+}
+
+// checkExtensions refuses the extensions of MinIO that would give a wrong result if they were ignored.
+func (c *Call) checkExtensions() error {
+	kind := unserved.S3
+	switch c.Op {
+	case PutObject:
+		kind |= unserved.S3Put
+	case ListObjects:
+		kind |= unserved.S3List
+	default:
+	}
+	if err := unserved.Check(kind, c.Params.Lookup, c.lookUpFamily); err != nil {
+		return s3err.NotImplemented.Because("%v", err)
+	}
 	return nil
+}
+
+// lookUpFamily is Lookup, except that a name with a final hyphen stands for all headers that begin with it.
+func (c *Call) lookUpFamily(name string) (value string, found bool) {
+	isFamily := strings.HasSuffix(name, "-")
+	for i := range c.Fields {
+		f := &c.Fields[i]
+		if (len(f.Name) == len(name) || isFamily && len(f.Name) > len(name)) && strings.EqualFold(f.Name[:len(name)], name) {
+			return f.Value, true
+		}
+	}
+	return "", false
 }
 
 // refuses reports whether a value asks for something. Clients send empty headers for settings that nobody has made. An empty

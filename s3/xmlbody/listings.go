@@ -2,6 +2,10 @@ package xmlbody
 
 import (
 	"cmp"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 )
 
@@ -36,6 +40,33 @@ type Object struct {
 	// Only a listing of versions shows these.
 	VersionID                string // "" is null
 	Noncurrent, DeleteMarker bool
+
+	// Details are shown only if they are not nil. They are an extension of MinIO.
+	Details *Details
+}
+
+// Details are the headers and the tags of a listed object.
+type Details struct {
+	Headers, Tags map[string]string
+}
+
+// details leaves out the headers whose names can't be the names of XML elements.
+func (w *writer) details(d *Details) {
+	isOdd := func(c rune) bool {
+		return c != '-' && c != '_' && c != '.' && (c < '0' || c > '9') && (c|0x20 < 'a' || c|0x20 > 'z')
+	}
+	w.group("UserMetadata", len(d.Headers) > 0, func() {
+		for _, name := range slices.Sorted(maps.Keys(d.Headers)) {
+			if !strings.ContainsFunc(name, isOdd) {
+				w.str(name, d.Headers[name])
+			}
+		}
+	})
+	tags := url.Values{}
+	for key, value := range d.Tags {
+		tags.Set(key, value)
+	}
+	w.optional("UserTags", tags.Encode())
 }
 
 // AppendXML appends the answer.
@@ -94,6 +125,9 @@ func (w *writer) entry(o *Object, more func()) {
 	w.num("Size", o.Size)
 	w.owner("Owner", o.Owner)
 	w.storageClass(o.StorageClass)
+	if o.Details != nil {
+		w.details(o.Details)
+	}
 }
 
 func (w *writer) storageClass(class string) { w.str("StorageClass", cmp.Or(class, "STANDARD")) }

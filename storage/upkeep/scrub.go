@@ -174,6 +174,8 @@ func (s *scrub) checkIndex(r record.Record) *storage.Damage {
 		return s.untilLive(r.Offset, "the needle would reach into the next one")
 	case live && s.v.ExpiredAt(&s.scanner.Needle, s.now):
 		s.expired += uint64(r.Size)
+	case live:
+		s.v.NoteExpiry(&s.scanner.Needle)
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,6 +16,7 @@ import (
 type foreignFlag struct {
 	names   string   // with blanks between them; a switch ends in a question mark
 	means   string   // our flag of the same meaning
+	negates string   // or our switch of the opposite meaning
 	note    string   // else what happens here
 	refused bool     // unless its value is one of usual
 	usual   []string // besides ""
@@ -36,10 +38,9 @@ var foreignFlags = []foreignFlag{
 	{names: "telemetry? telemetry.url", note: "nothing is ever sent"},
 	{names: "preStopSeconds", note: "SIGTERM finishes the running requests, and then stops the server"},
 	{names: "resumeState? raftHashicorp? raftBootstrap? electionTimeout heartbeatInterval", note: "masters keep their state, and choose their own timeouts"},
-	{names: "readMode", note: "readers of a volume that is elsewhere are redirected, unless -read.redirect=false"},
 	{names: "debug? debug.port pprof?", note: "-cpuprofile and -memprofile write profiles"},
 	{names: "saveToFilerLimit", note: "all contents are blobs"},
-	{names: "dataCenter rack id", note: "only volume servers have a location, and they choose their own id"},
+	{names: "dataCenter rack id", note: "only volume servers have a rack, and they choose their own id. A gateway has the data center of its filer"},
 	{names: "allowEmptyFolder? ui.deleteDir?", note: "weed has no such feature"},
 	{names: "concurrentDownloadLimitMB concurrentUploadLimitMB concurrentFileUploadLimit hasSlowRead? readBufferSizeMB inflightUploadDataTimeout " +
 		"inflightDownloadDataTimeout index.leveldbTimeout maxParallelVacuumPerServer maintenanceMBps downloadMaxMBps idleTimeout cacheCapacityMB",
@@ -61,6 +62,17 @@ var foreignFlags = []foreignFlag{
 	{names: "webdav? sftp? mq.broker? mq.agent? port.iceberg port.lance", refused: true, usual: off, note: "there is no such service"},
 }
 
+// toolFlags are the flags of SeaweedFS's upload and benchmark.
+var toolFlags = []foreignFlag{
+	{names: "readOnly?", negates: "write"},
+	{names: "writeOnly?", negates: "read"},
+	{names: "debug?", note: "-v=1 logs more"},
+	{names: "maxCpu", note: "the variable GOMAXPROCS limits the cores"},
+	{names: "fsync?", note: "the -fsync of the volume servers decides, and by default every write is synced"},
+	{names: "disk", refused: true, usual: []string{"hdd"}, note: "there are no kinds of disk: place data by -dataCenter and -rack"},
+	{names: "options", refused: true, note: "give the settings as flags"},
+}
+
 var ServerCommands = []string{"master", "volume", "filer", "s3", "server"}
 
 // IsServerCommand reports whether a command runs servers.
@@ -68,6 +80,9 @@ func IsServerCommand(name string) bool { return slices.Contains(ServerCommands, 
 
 // findForeignFlag returns what to do with a flag that the command does not have, nil if SeaweedFS has none of that name either.
 func findForeignFlag(command *cobra.Command, name string) (f *foreignFlag, isSwitch bool) {
+	if command.Name() == "upload" || command.Name() == "benchmark" {
+		return findToolFlag(command, name)
+	}
 	if !IsServerCommand(command.Name()) {
 		return nil, false
 	}
@@ -93,12 +108,28 @@ func findForeignFlag(command *cobra.Command, name string) (f *foreignFlag, isSwi
 	return nil, false
 }
 
+func findToolFlag(command *cobra.Command, name string) (f *foreignFlag, isSwitch bool) {
+	for _, f := range toolFlags {
+		if strings.TrimSuffix(f.names, "?") == name && (f.negates == "" || FindFlag(command, f.negates) != nil) {
+			return &f, f.names != name
+		}
+	}
+	return nil, false
+}
+
 // translate returns the arguments that stand for the flag, and says what it does here.
 func (f *foreignFlag) translate(command *cobra.Command, name, value string) ([]string, error) {
 	switch {
 	case f.means != "":
 		fmt.Fprintf(command.ErrOrStderr(), "%s: -%s of SeaweedFS is -%s here\n", command.CommandPath(), name, f.means)
 		return []string{"--" + f.means + "=" + value}, nil
+	case f.negates != "":
+		on, err := strconv.ParseBool(value)
+		if err != nil {
+			return nil, UsageErrorf("-%s is true or false, not %q", name, value)
+		}
+		fmt.Fprintf(command.ErrOrStderr(), "%s: -%s of SeaweedFS is -%s=false here\n", command.CommandPath(), name, f.negates)
+		return []string{fmt.Sprintf("--%s=%t", f.negates, !on)}, nil
 	case f.refused && value != "" && !slices.Contains(f.usual, value):
 		return nil, UsageErrorf("-%s of SeaweedFS is not supported: %s", name, f.note)
 	}

@@ -32,6 +32,7 @@ import (
 type filerFlags struct {
 	prefix             string
 	port               int
+	dataCenter         string
 	collection         string
 	defaultReplication string
 	maxMB              int
@@ -58,6 +59,8 @@ func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
 		"request or a rule can name another.")
 	flags.StringVar(&f.defaultReplication, prefix+"defaultReplicaPlacement", "", "The default replication of files, as three `digits` xyz. A "+
 		"request or a rule can ask for another. Without this flag the masters' default applies.")
+	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "", "The `name` of this server's data center. Reads try the copies there first, and writes "+
+		"prefer volumes that have a copy there. In weed server, the default is the data center of the volume server.")
 	flags.IntVar(&f.maxMB, prefix+"maxMB", 4, "Split files into chunks of this size in `MB`.")
 	flags.DurationVar(&f.claimTime, prefix+"claimTime", 15*time.Minute, "If a filer has crashed or hangs, the other filers of its store "+
 		"delete its unfinished uploads after this `time`.")
@@ -66,7 +69,7 @@ func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
 // config checks the flags and turns them into a filer.Config.
 func (f *filerFlags) config(n node, masters []string) (filer.Config, error) {
 	cfg := filer.Config{
-		Bind: n.listen(f.port), Masters: masters, Collection: f.collection, Replication: f.defaultReplication,
+		Bind: n.listen(f.port), Masters: masters, DataCenter: f.dataCenter, Collection: f.collection, Replication: f.defaultReplication,
 		RedirectOnRead: f.redirectOnRead, DisableDirListing: f.disableDirListing || n.settings.NoListing, DirListLimit: f.dirListLimit,
 		IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
 	}
@@ -75,6 +78,9 @@ func (f *filerFlags) config(n node, masters []string) (filer.Config, error) {
 		if err != nil {
 			errs = append(errs, cli.BadValue(f.prefix+name, err))
 		}
+	}
+	if f.dataCenter != "" {
+		errs = append(errs, cli.CheckLabel(f.prefix+"dataCenter", f.dataCenter))
 	}
 	check("collection", blob.CheckCollection(f.collection))
 	_, err := blob.ParsePlacement(f.defaultReplication)
@@ -149,7 +155,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		return errors.Join(err, s.Close())
 	}
 	if g.serves {
-		cfg.UploadTime, cfg.LifecycleDay = g.uploadTime, g.cfg.LifecycleDay
+		cfg.UploadTime, cfg.LifecycleDay, cfg.Gateway = g.uploadTime, g.cfg.LifecycleDay, g.cfg.Bind
 		cfg.BufferBytes = max(cfg.BufferBytes, gatewayBuffers(MemoryLimit()))
 		defer holdHeapRoom()()
 	}

@@ -42,6 +42,9 @@ func (f *serverFlags) plan(cmd *cobra.Command, dirs string) (*serverPlan, error)
 	p.peers, errs[2] = f.peers.forMaster(cmd.Context(), p.node, &p.master)
 	p.volume, errs[3] = f.volumes.config(p.node, dirs, p.peers)
 	p.filer, errs[4] = f.filers.config(p.node, p.peers)
+	if p.filer.DataCenter == "" && cmd.Flags().Changed("volume.dataCenter") {
+		p.filer.DataCenter = p.volume.DataCenter
+	}
 	if f.hasFront() {
 		errs[5] = f.stores.check()
 	}

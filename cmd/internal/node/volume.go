@@ -40,6 +40,7 @@ type volumeFlags struct {
 	concurrentUploadLimitMB int
 	minFreePercent          float64
 	readRedirect            bool
+	readMode                string
 	fixOrientation          bool
 	scrubMBps, scrubDays    int
 	compactionMBps          int
@@ -68,6 +69,8 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 		"compaction needs that space. 0 fills the disk. Without this flag, up to 10 percent stay free if the largest volume needs that, and a volume is "+
 		"full at a sixteenth of its disk.")
 	flags.BoolVar(&f.readRedirect, prefix+"read.redirect", true, "Redirect a read of a volume that is on another server. With false the client gets 404.")
+	flags.StringVar(&f.readMode, prefix+"readMode", "redirect", "The `mode` for a read of a volume that is on another server. redirect: the client gets 301. "+
+		"proxy: this server fetches the blob, as is needed behind a load balancer. local: the client gets 404.")
 	flags.BoolVar(&f.fixOrientation, prefix+"images.fix.orientation", false, "Rotate uploaded JPEG images as their EXIF data say. The images are encoded "+
 		"again without EXIF data. Uploads with Content-MD5 are not changed.")
 	flags.IntVar(&f.scrubMBps, prefix+"scrubMBps", 10, "Verify all volumes at this rate in `MB` per second, each at most once a day. With 0, only a command of weed "+
@@ -94,6 +97,13 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 	}
 	if f.publicURL != "" {
 		check(cli.CheckHostPort(f.prefix+"publicUrl", f.publicURL))
+	}
+	switch {
+	case !f.flags.Changed(f.prefix + "readMode"): // -read.redirect decides
+	case f.readMode == "redirect", f.readMode == "proxy", f.readMode == "local":
+		cfg.ReadRedirect, cfg.ReadProxy = f.readMode != "local", f.readMode == "proxy"
+	default:
+		check(fmt.Errorf("-%sreadMode: %q is not a mode: give redirect, proxy or local", f.prefix, f.readMode))
 	}
 	if f.index != "memory" {
 		check(fmt.Errorf("-%sindex: %q is not a kind of index: memory is the only one", f.prefix, f.index))

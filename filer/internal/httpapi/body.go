@@ -66,6 +66,11 @@ type digest struct {
 	coded hash.Hash // hash of the encoded form; nil without a Content-Encoding
 }
 
+// hasForm reports whether the body is a multipart form.
+func (r *call) hasForm() bool {
+	return strings.HasPrefix(strings.ToLower(r.header("Content-Type")), "multipart/form-data")
+}
+
 // open finds the file in a request's body. The caller closes it.
 func (a writeRoutes) open(r *call) (*content, error) {
 	body := r.body()
@@ -73,7 +78,7 @@ func (a writeRoutes) open(r *call) (*content, error) {
 	if r.header("Content-Range") != "" {
 		return nil, fmt.Errorf("%w: Content-Range: a file is stored as a whole", tree.ErrParameter) // RFC 9110 section 14.5
 	}
-	if !strings.HasPrefix(strings.ToLower(kind), "multipart/form-data") {
+	if !r.hasForm() {
 		part, err := upload.Parse([]byte(kind), []byte(r.header("Content-Disposition")), nil)
 		if err != nil {
 			return nil, err

@@ -3,7 +3,6 @@ package httpapi
 import (
 	"context"
 	"errors"
-	pathpkg "path"
 	"strings"
 
 	"weed/filer/internal/tree"
@@ -49,7 +48,7 @@ func (c *bucketCall) walk(ctx context.Context, l tree.PageQuery, visit func(name
 			if e.IsDir() {
 				name = strings.TrimSuffix(shown, "/")
 			}
-			if fits, _ := pathpkg.Match(l.Pattern, name); !isName(name) || l.Pattern != "" && !fits {
+			if !isName(name) || !l.Shows(name) {
 				continue
 			}
 			if left == 0 {
@@ -153,7 +152,7 @@ func (c *bucketCall) visible(ctx context.Context, l tree.PageQuery) (list []obje
 		for i := range page {
 			b := &page[i]
 			after = b.Name
-			if fits, _ := pathpkg.Match(l.Pattern, b.Name); l.Pattern != "" && !fits {
+			if !l.Shows(b.Name) {
 				continue
 			}
 			err := c.who.may(b, opListBuckets, "")

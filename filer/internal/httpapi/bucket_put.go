@@ -15,7 +15,6 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/http/unserved"
 )
 
 // put stores an object, or creates a directory.
@@ -38,6 +37,7 @@ func (c *bucketCall) put() error {
 	if c.dir && c.length() == 0 && c.header("Content-Disposition") == "" {
 		return c.makeDir()
 	}
+	c.dir = c.dir || c.key == "" && c.hasForm() // any other path may be the key of an object, even if other keys begin with it
 	if !c.dir {
 		if c.key == "" {
 			return store.ErrIsDirectory
@@ -135,9 +135,6 @@ func (c *bucketCall) makeDir() error {
 
 // delete deletes an object or a directory. A directory must be empty, unless the request is recursive.
 func (c *bucketCall) delete() error {
-	if err := serves(unserved.FilerDelete, c.query); err != nil {
-		return err
-	}
 	recursive := isTrue(c.query.Get("recursive"))
 	if c.key != "" && !c.dir {
 		if err := c.permit(opDelete, c.key); err != nil {

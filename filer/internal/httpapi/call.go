@@ -138,7 +138,18 @@ func answerJSON(r *call, status int, text []byte) {
 	httpx.RawJSON(r.http, status, text)
 }
 
-// serves refuses parameters that other servers support and this filer does not.
-func serves(what unserved.Request, q url.Values) error {
-	return unserved.Check(what, func(name string) (string, bool) { return q.Get(name), q.Has(name) })
+// checkServed refuses the parameters and headers that SeaweedFS's filer supports, and this filer does not.
+func (r *call) checkServed() error {
+	kind := unserved.FilerWrite
+	switch {
+	case isRead(r.method):
+		kind = unserved.FilerRead
+	case r.method == http.MethodDelete:
+		kind = unserved.FilerDelete
+	case r.query.Has("cp.from"):
+		kind |= unserved.FilerCopy
+	}
+	return unserved.Check(kind,
+		func(name string) (string, bool) { return r.query.Get(name), r.query.Has(name) },
+		func(name string) (string, bool) { return r.header(name), true })
 }

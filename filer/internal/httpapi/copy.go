@@ -42,5 +42,5 @@ func (a writeRoutes) copyOnce(r *call, from, to store.Path) error {
 		return errors.Join(err, fmt.Errorf("%w cp.from: S3 objects are copied at the S3 gateway", tree.ErrParameter))
 	}
 	a.Rules.Place(&q.Write, nil)
-	return a.Files.Copy(r.ctx, from, &q.Write)
+	return a.Files.Copy(r.ctx, from, &q.Write, isTrue(r.query.Get("overwrite")))
 }

@@ -7,15 +7,13 @@ import (
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
-	"weed/internal/http/unserved"
 )
 
 // delete serves DELETE for a file or a directory. With ?tagging it deletes only tags.
 func (a writeRoutes) delete(r *call, path store.Path) {
 	q := r.query
-	err := serves(unserved.FilerDelete, q)
+	var err error
 	switch {
-	case err != nil:
 	case q.Has("tagging"):
 		err = a.Files.ChangeTags(r.ctx, path, conditionOf(r), func(e *tree.Entry) {
 			tags := make(map[string]string)

@@ -295,6 +295,10 @@ func (r *call) describe(s *shown) {
 	if download {
 		r.set("Content-Disposition", disposition(tree.BaseName(s.path), true))
 	}
+	// A link may ask for a download. It must not make a browser show a file that was stored as an attachment.
+	if asked := r.query.Get("response-content-disposition"); asked == "attachment" || strings.HasPrefix(asked, "attachment;") {
+		r.set("Content-Disposition", asked)
+	}
 	r.setValidators(s.etag, s.modified)
 	r.set("Content-Type", s.mime)
 	r.set("Accept-Ranges", "bytes")

@@ -56,8 +56,9 @@ func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
 	if a.cfg.DisableDirListing {
 		return errListing
 	}
-	l := listing{PageQuery: tree.PageQuery{Dir: dir, Limit: min(defaultListLimit, a.cfg.DirListLimit), After: query.Get("lastFileName"), Pattern: query.Get("namePattern")},
+	l := listing{PageQuery: tree.PageQuery{Dir: dir, Limit: min(defaultListLimit, a.cfg.DirListLimit), After: query.Get("lastFileName")},
 		walk: walk, seaweed: a.likeSeaweed(r), fids: a.rights.showsFIDs(r)}
+	l.Pattern, l.Exclude = query.Get("namePattern"), query.Get("namePatternExclude")
 	asPage := wantsPage(r)
 	if asPage {
 		l.prefix = httpx.ClientOf(r.http).Prefix
@@ -70,8 +71,11 @@ func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
 		}
 		l.Limit = int(min(n, uint64(a.cfg.DirListLimit)))
 	}
-	if _, err := pathpkg.Match(l.Pattern, ""); err != nil {
-		return fmt.Errorf("%w namePattern %.100q: * stands for any letters, ? for one, [a-z] for one of these, and \\ escapes the next character", tree.ErrParameter, l.Pattern)
+	for _, name := range []string{"namePattern", "namePatternExclude"} {
+		if _, err := pathpkg.Match(query.Get(name), ""); err != nil {
+			return fmt.Errorf("%w %s %.100q: * stands for any letters, ? for one, [a-z] for one of these, and \\ escapes the next character",
+				tree.ErrParameter, name, query.Get(name))
+		}
 	}
 	held := l.Limit
 	if asPage {

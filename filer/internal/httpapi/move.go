@@ -1,10 +1,12 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/blob"
 )
 
 // fromTo parses the source of a move or copy, and returns source and target. A target that ends in a slash is the directory that receives the source.
@@ -28,6 +30,9 @@ func fromTo(text string, path store.Path, dir bool) (from, to store.Path, err er
 func (a writeRoutes) move(r *call, path store.Path, dir bool, text string) {
 	from, to, err := fromTo(text, path, dir)
 	if err == nil {
+		err = a.checkKeepsTTL(r, from)
+	}
+	if err == nil {
 		err = a.Files.Rename(r.ctx, from, to, conditionOf(r))
 	}
 	if err != nil {
@@ -35,4 +40,21 @@ func (a writeRoutes) move(r *call, path store.Path, dir bool, text string) {
 		return
 	}
 	r.status(http.StatusNoContent)
+}
+
+// checkKeepsTTL refuses a move that asks for another time to live. A move keeps the chunks, and those expire with their volumes.
+func (a writeRoutes) checkKeepsTTL(r *call, from store.Path) error {
+	text := r.query.Get("ttl")
+	if text == "" {
+		return nil
+	}
+	ttl, err := blob.ParseTTL(text)
+	if err != nil {
+		return err
+	}
+	e, _, err := a.Files.Find(r.ctx, from)
+	if err == nil && (e.IsDir() || e.TTL.Duration() != ttl.Duration()) { // the files of a directory may have any time to live
+		return fmt.Errorf("%w ttl: a move keeps the time to live of each file. Copy the file with cp.from and this ttl, and delete the source", tree.ErrParameter)
+	}
+	return err
 }

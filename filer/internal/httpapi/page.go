@@ -112,6 +112,9 @@ func (p *dirPage) link(after string) string {
 	if p.asked.Pattern != "" {
 		q.Set("namePattern", p.asked.Pattern)
 	}
+	if p.asked.Exclude != "" {
+		q.Set("namePatternExclude", p.asked.Exclude)
+	}
 	return p.Prefix() + LinkTo(p.asked.Dir, true) + "?" + q.Encode()
 }
 

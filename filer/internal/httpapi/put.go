@@ -27,7 +27,9 @@ func (a writeRoutes) put(r *call, path store.Path, dir bool) {
 	var version store.Version
 	if err == nil && !dir { // refuse as early as possible, before the body is sent
 		old, version, err = a.Files.Find(ctx, path)
-		if err = q.Condition.CheckTarget(old, err); errors.Is(err, store.ErrNotFound) {
+		err = q.Condition.CheckTarget(old, err)
+		dir = errors.Is(err, store.ErrIsDirectory) && r.hasForm() // a form names its files, so the last slash may be left out
+		if dir || errors.Is(err, store.ErrNotFound) {
 			err = nil
 		}
 	}

@@ -92,6 +92,7 @@ func (a *Server) parseQuery(q *request, query string) error {
 			return err
 		}
 	}
+	q.HasTTL = v.Get("ttl") != ""
 	if q.TTL, err = blob.ParseTTL(v.Get("ttl")); err != nil {
 		return err
 	}

@@ -11,7 +11,6 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/http/httpx"
-	"weed/internal/http/unserved"
 	"weed/internal/security/auth"
 	"weed/internal/wire"
 )
@@ -69,6 +68,14 @@ func (a *Server) route(r *call) {
 	}
 	if isForMaster(r) {
 		a.fail(r, errNoMaster)
+		return
+	}
+	if isForGateway(r) {
+		a.refuseS3(r)
+		return
+	}
+	if err := r.checkServed(); err != nil {
+		a.fail(r, err)
 		return
 	}
 	if (tusRoutes{a}).serveTus(r) {
@@ -168,8 +175,6 @@ func (a writeRoutes) write(r *call, path store.Path, dir bool) {
 	case q == nil:
 		a.put(r, path, dir)
 		return
-	case serves(unserved.FilerWrite, q) != nil:
-		err = serves(unserved.FilerWrite, q)
 	case q.Has("mv.from") && r.method == http.MethodPost:
 		a.move(r, path, dir, q.Get("mv.from"))
 		return

@@ -34,6 +34,7 @@ type Config struct {
 	IdleTimeout, FillTime, DrainTimeout               time.Duration
 	RedirectOnRead, DisableDirListing, SeaweedAnswers bool
 	Version                                           string
+	Gateway                                           string // host:port of the S3 gateway in this process, or ""
 	Guard                                             *httpx.Guard
 	Keys                                              Keys                    // nil: all access to buckets is refused
 	Console                                           fasthttp.RequestHandler // nil: no console

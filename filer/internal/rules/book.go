@@ -125,7 +125,7 @@ func (b *Book) Place(q *tree.Write, old *tree.Entry) {
 			*d.field = d.last
 		}
 	}
-	if q.TTL.IsZero() {
+	if !q.HasTTL && q.TTL.IsZero() {
 		q.TTL, _ = blob.ParseTTL(rule.TTL) // checked when it was set
 	}
 	if old != nil && !old.Expired(b.now()) && q.Keeps(old) {

@@ -9,8 +9,9 @@ import (
 	"weed/filer/store"
 )
 
-// Copy writes a new file with the content and attributes of the file at from. The new file gets its own chunks.
-func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write) error {
+// Copy writes a new file with the content and attributes of the file at from. The new file gets its own chunks. It replaces
+// an existing file only with overwrite.
+func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write, overwrite bool) error {
 	e, _, err := t.Find(ctx, from)
 	if err != nil {
 		return err
@@ -20,16 +21,16 @@ func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write) error {
 	}
 	defer t.chunks.Hold(e.Chunks).Release()
 	free := func(old *Entry, err error) error {
-		if err == nil {
+		if err == nil && !overwrite {
 			return ErrExists
 		}
 		return q.Condition.CheckTarget(old, err)
 	}
 	old, version, err := t.Find(ctx, q.Path)
-	if err = free(old, err); !IsNotFound(err) {
+	if err = free(old, err); err != nil && !IsNotFound(err) {
 		return err
 	}
-	if q.TTL.IsZero() {
+	if !q.HasTTL && q.TTL.IsZero() {
 		q.TTL, q.Place.TTL = e.TTL, e.TTL.String()
 	}
 	in, err := t.chunks.Copy(ctx, e.Chunks, e.MD5, q.Place, q.ChunkBytes, TypeOf(from, e))

@@ -22,6 +22,16 @@ type PageQuery struct {
 	Limit   int
 	After   string
 	Pattern string // as path.Match takes it; "" for all names
+	Exclude string // names that match this pattern are left out; "" for none
+}
+
+// Shows reports whether the patterns select a name. The caller has validated them.
+func (l *PageQuery) Shows(name string) bool {
+	matches := func(pattern string) bool {
+		ok, _ := pathpkg.Match(pattern, name)
+		return ok
+	}
+	return (l.Pattern == "" || matches(l.Pattern)) && (l.Exclude == "" || !matches(l.Exclude))
 }
 
 // nextBatch returns how many records to request after this batch.
@@ -39,7 +49,7 @@ func (t *Tree) List(ctx context.Context, l PageQuery, visit func(name string, e 
 	batch := FirstBatch
 	for left := l.Limit; ; {
 		opts.Limit = batch
-		if l.Pattern == "" {
+		if l.Pattern == "" && l.Exclude == "" {
 			opts.Limit = min(batch, left+1)
 		}
 		list, err := t.store.List(ctx, l.Dir, opts)
@@ -52,10 +62,8 @@ func (t *Tree) List(ctx context.Context, l PageQuery, visit func(name string, e 
 			if l.Dir == "/" && IsReserved(Join(l.Dir, rec.Name)) {
 				continue
 			}
-			if l.Pattern != "" {
-				if ok, _ := pathpkg.Match(l.Pattern, rec.Name); !ok { // the caller has validated the pattern
-					continue
-				}
+			if !l.Shows(rec.Name) {
+				continue
 			}
 			e, err := Decode(rec.Value)
 			if err != nil {

@@ -26,6 +26,7 @@ type Write struct {
 	Mtime      time.Time // zero: the time of the write
 	Place      chunks.Placement
 	TTL        blob.TTL
+	HasTTL     bool // the request names TTL, so zero means that the file never expires
 	ChunkBytes int64
 	Tags       map[string]string
 	Started    time.Time // the time to live counts from here, so that the file does not outlive its first chunk

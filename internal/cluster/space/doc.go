@@ -1,7 +1,7 @@
 // Package space is the masters' one account of disk space. Allocation, repair, encoding, vacuum, -survive and status all ask it.
 //
 // It answers three questions:
-//   - What can a server take now? See Room.
+//   - What can a server take now? See Free.
 //   - What have running jobs reserved? See Ledger.
 //   - What will the data finally take, and how much more fits? See Account.
 //

@@ -11,8 +11,8 @@ const volumesPerDisk = 16
 // tightVolumes is the space, in full volumes, below which a disk is nearly full. A disk has about two open volumes.
 const tightVolumes = 2
 
-// A Room is the space of one volume server, in bytes. A step uses one disk, so each figure is that of the server's best disk.
-type Room struct {
+// Free is the free space of one volume server, in bytes. A step uses one disk, so each figure is that of the server's best disk.
+type Free struct {
 	// Spare is what new data may take. It is negative if the disk lacks a part of its reserve, and then the disk takes no blobs.
 	Spare int64
 	// Work is Spare and the reserve: what a step may take that gives the space back.
@@ -23,9 +23,9 @@ type Room struct {
 	Volume int64
 }
 
-// RoomOf returns the room of a server with some disks. limitBytes is the masters' limit for the size of a volume.
-func RoomOf(disks []wire.Disk, limitBytes uint64) Room {
-	r := Room{Spare: unlimited, Work: unlimited, Volume: bounded(limitBytes)}
+// FreeOf returns the free space of a server with some disks. limitBytes is the masters' limit for the size of a volume.
+func FreeOf(disks []wire.Disk, limitBytes uint64) Free {
+	r := Free{Spare: unlimited, Work: unlimited, Volume: bounded(limitBytes)}
 	if len(disks) == 0 {
 		return r
 	}
@@ -48,8 +48,8 @@ func RoomOf(disks []wire.Disk, limitBytes uint64) Room {
 	return r
 }
 
-// Pooled returns the room for many steps, which may use all disks of the server.
-func (r Room) Pooled(disks []wire.Disk) Room {
+// Pooled returns the free space for many steps, which may use all disks of the server.
+func (r Free) Pooled(disks []wire.Disk) Free {
 	var sum int64
 	for i := range disks {
 		sum += bounded(disks[i].SpareBytes)
@@ -60,7 +60,7 @@ func (r Room) Pooled(disks []wire.Disk) Room {
 	return r
 }
 
-// WorkOf returns Room.Work for one disk.
+// WorkOf returns Free.Work for one disk.
 func WorkOf(d *wire.Disk) int64 { return bounded(d.CopyBytes) }
 
 func inService(d *wire.Disk) bool { return !d.IsBroken() && d.Use == "" }
@@ -74,32 +74,32 @@ func spareOf(d *wire.Disk) int64 {
 
 func bounded(bytes uint64) int64 { return int64(min(bytes, unlimited)) }
 
-// With returns the room that is left beside a claim.
-func (r Room) With(c Claim) Room {
+// With returns the free space that is left beside a claim.
+func (r Free) With(c Claim) Free {
 	r.Spare, r.Work, r.Frees = r.Spare-c.Takes, r.Work-c.Takes, r.Frees+c.Frees
 	return r
 }
 
 // Final returns what new data may take when the running jobs and the waiting encodings have ended.
-func (r Room) Final() int64 { return r.Spare + r.Frees }
+func (r Free) Final() int64 { return r.Spare + r.Frees }
 
 // Full reports whether the server takes no blobs for lack of space.
-func (r Room) Full() bool { return r.Spare < 0 }
+func (r Free) Full() bool { return r.Spare < 0 }
 
 // Tight reports whether the open volumes of the server may not have the space to become full.
-func (r Room) Tight() bool { return r.Spare < tightVolumes*r.Volume }
+func (r Free) Tight() bool { return r.Spare < tightVolumes*r.Volume }
 
 // Takes reports whether so many bytes fit without the reserve.
-func (r Room) Takes(bytes int64) bool { return bytes <= r.Spare }
+func (r Free) Takes(bytes int64) bool { return bytes <= r.Spare }
 
 // Passes reports whether so many bytes fit for a step that gives them back, or that restores what the disk had before.
-func (r Room) Passes(bytes int64) bool { return bytes <= r.Work }
+func (r Free) Passes(bytes int64) bool { return bytes <= r.Work }
 
 // Lends reports whether so many bytes fit, if necessary in the reserve, and leave the space for the next step that frees space.
 //
 // That step is the vacuum of a full volume. If copies wait here, their encoding comes first, and needs only the space of a shard. No
 // scheme has fewer than two data shards. A few bytes, such as the index of a coded volume, are never refused for a vacuum's sake.
-func (r Room) Lends(bytes int64) bool {
+func (r Free) Lends(bytes int64) bool {
 	const fewShare = 32
 	keep := max(r.Volume-r.Frees, min(r.Volume, r.Frees)/2)
 	return r.Takes(bytes) || r.Passes(bytes+keep) || bytes <= r.Volume/fewShare && r.Passes(bytes)

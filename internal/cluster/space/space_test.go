@@ -91,9 +91,9 @@ func TestForecastCountsWhatComesBack(t *testing.T) {
 }
 
 func TestReserveIsLentUpToTheNextStep(t *testing.T) {
-	full := Room{Spare: 0, Work: 1500, Volume: 1000}
+	full := Free{Spare: 0, Work: 1500, Volume: 1000}
 	for name, c := range map[string]struct {
-		room  Room
+		free  Free
 		bytes int64
 		want  bool
 	}{
@@ -102,17 +102,17 @@ func TestReserveIsLentUpToTheNextStep(t *testing.T) {
 		"another job has the space":      {full.With(Claim{Takes: 100}), 500, false},
 		"an encoding will free the disk": {full.With(Claim{Frees: 1000}), 1000, true},
 		"but needs a shard first":        {full.With(Claim{Frees: 1000}), 1001, false},
-		"an index":                       {Room{Spare: -900, Work: 600, Volume: 1000}, 30, true},
+		"an index":                       {Free{Spare: -900, Work: 600, Volume: 1000}, 30, true},
 	} {
-		if got := c.room.Lends(c.bytes); got != c.want {
+		if got := c.free.Lends(c.bytes); got != c.want {
 			t.Errorf("%s: %t", name, got)
 		}
 	}
 }
 
-func TestRoomIsThatOfTheBestDisk(t *testing.T) {
+func TestFreeSpaceIsThatOfTheBestDisk(t *testing.T) {
 	disks := []wire.Disk{{ShortBytes: 5, CopyBytes: 20, TotalBytes: 1600}, {ShortBytes: 2, CopyBytes: 10}, {SpareBytes: 900, CopyBytes: 950, Use: wire.DiskDraining}}
-	if got := RoomOf(disks, 500); got != (Room{Spare: -2, Work: 20, Volume: 100}) {
+	if got := FreeOf(disks, 500); got != (Free{Spare: -2, Work: 20, Volume: 100}) {
 		t.Errorf("%+v", got)
 	}
 }

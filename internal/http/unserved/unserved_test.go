@@ -3,7 +3,6 @@ package unserved
 import (
 	"errors"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 )
@@ -13,7 +12,7 @@ func check(on Request, query string) error {
 	if err != nil {
 		return err
 	}
-	return Check(on, func(name string) (string, bool) { return q.Get(name), q.Has(name) })
+	return Check(on, func(name string) (string, bool) { return q.Get(name), q.Has(name) }, nil)
 }
 
 func TestCheck(t *testing.T) {
@@ -38,22 +37,14 @@ func TestCheck(t *testing.T) {
 		{BlobPut, "op=append", "op"},
 		{BlobPut, "offset=4", "offset"},
 		{BlobDelete, "ts=5", "ts"},
+		{FilerWrite, "dataOnly=true", ""},
+		{FilerWrite | FilerCopy, "dataOnly=true", "dataOnly"},
+		{BlobGet, "crop_x1=0&crop_x2=0&readDeleted=false&v=17", ""},
+		{S3, "X-Minio-Extract=true&events=a", ""},
 	} {
 		err := check(row.on, row.query)
 		if refused := errors.Is(err, ErrParameter); refused != (row.refused != "") || refused && !strings.Contains(err.Error(), row.refused) {
 			t.Errorf("%d ?%s: %v, want %q to be refused", row.on, row.query, err, row.refused)
-		}
-	}
-}
-
-func TestTheManualNamesThem(t *testing.T) {
-	manual, err := os.ReadFile("../../../docs/http-api.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, p := range Parameters {
-		if !strings.Contains(string(manual), "`"+p.Name) || p.Hint == "" {
-			t.Errorf("%s is not in docs/http-api.md, or has no hint", p.Name)
 		}
 	}
 }

@@ -61,7 +61,8 @@ func ReadIAM(files map[string][]byte) (*IAM, error) {
 			h := &holders[i]
 			h.PolicyNames, h.PolicyNamesToo = append(h.PolicyNames, h.PolicyNamesToo...), nil
 			for j, c := range h.Credentials {
-				h.Credentials[j] = Credential{AccessKey: cmp.Or(c.AccessKey, c.AccessKeyToo), SecretKey: cmp.Or(c.SecretKey, c.SecretKeyToo), Status: c.Status}
+				accessKey := strings.TrimSpace(cmp.Or(c.AccessKey, c.AccessKeyToo)) // as a gateway reads the same file
+				h.Credentials[j] = Credential{AccessKey: accessKey, SecretKey: cmp.Or(c.SecretKey, c.SecretKeyToo), Status: c.Status}
 			}
 		}
 	}

@@ -64,11 +64,13 @@ type Wish struct {
 	Key   topology.LayoutKey
 	Pref  topology.Preference
 	Near  topology.Near // only a preference
+	// NearDataCenter is where the client is. It is only a preference, too.
+	NearDataCenter string
 }
 
 // Clone returns a wish that outlives its request.
 func (w Wish) Clone() Wish {
-	for _, s := range []*string{&w.Key.Collection, &w.Pref.DataCenter, &w.Pref.Rack, &w.Pref.DataNode, &w.Near.Name} {
+	for _, s := range []*string{&w.Key.Collection, &w.Pref.DataCenter, &w.Pref.Rack, &w.Pref.DataNode, &w.Near.Name, &w.NearDataCenter} {
 		*s = strings.Clone(*s)
 	}
 	return w

@@ -32,13 +32,21 @@ func (al *Controller) penalty(tried *Attempts, target *topology.Target) int {
 	return tried.penalty(target)<<20 + al.suspects.among(target.Locations)
 }
 
-// Nearer returns a volume whose primary is beside the client, or else the picked volume. A wish that names a place gets what it names.
+// Nearer returns a volume whose primary is beside the client, or else a volume with a copy in the client's data center, or else the
+// picked volume. A wish that names a place gets what it names.
 func (al *Controller) Nearer(w Wish, picked *topology.Target) *topology.Target {
-	if w.Near.Name == "" || !w.Pref.IsZero() {
+	if !w.Pref.IsZero() {
 		return picked
 	}
-	if near := w.Near.Pick(al.term.Tree, w.Key, picked); near != nil {
-		return near
+	if w.Near.Name != "" {
+		if near := w.Near.Pick(al.term.Tree, w.Key, picked); near != nil {
+			return near
+		}
+	}
+	if w.NearDataCenter != "" && !slices.ContainsFunc(picked.Locations, func(at *topology.Location) bool { return at.DataCenter == w.NearDataCenter }) {
+		if near, err := al.term.Tree.Pick(w.Key, topology.Preference{DataCenter: w.NearDataCenter}); err == nil {
+			return near
+		}
 	}
 	return picked
 }

@@ -154,7 +154,7 @@ func (al *Controller) reserve(key topology.LayoutKey, pref topology.Preference, 
 	var tight []string
 	claims := al.term.Ledger.Sum()
 	al.term.Tree.WalkServers(func(s topology.ServerStatus) {
-		if s.Free > 0 && al.term.RoomOf(s.Disks).With(claims[s.Name]).Tight() {
+		if s.Free > 0 && al.term.FreeOf(s.Disks).With(claims[s.Name]).Tight() {
 			tight = append(tight, s.Name)
 		}
 	})

@@ -17,8 +17,8 @@ func (al *Controller) RangeBytes(target *topology.Target, pace int64) int64 {
 	const volumeShare, spareShare, paceSeconds = 8, 4, 2
 	most := int64(largestRange)
 	for _, at := range target.Locations {
-		room := space.RoomOf(al.term.Tree.DisksOf(at.Name), volumeShare*largestRange) // the primary keeps the masters' limit itself
-		most = min(most, room.Volume/volumeShare, room.Spare/spareShare)
+		free := space.FreeOf(al.term.Tree.DisksOf(at.Name), volumeShare*largestRange) // the primary keeps the masters' limit itself
+		most = min(most, free.Volume/volumeShare, free.Spare/spareShare)
 	}
 	if pace > 0 {
 		most = min(most, paceSeconds*pace)

@@ -52,7 +52,7 @@ func (c *Controller) Balance(most int) []client.ShardMove {
 			s := from.shards[0]
 			from.shards = from.shards[1:]
 			if to := c.lighter(servers, from, s, loads[i+1:], planned[s.ID]); to != nil {
-				from.bytes, to.bytes, to.room = from.bytes-s.Bytes, to.bytes+s.Bytes, to.room.With(space.Claim{Takes: s.Bytes})
+				from.bytes, to.bytes, to.free = from.bytes-s.Bytes, to.bytes+s.Bytes, to.free.With(space.Claim{Takes: s.Bytes})
 				holders := map[int]state.ServerID{s.Number: to.name}
 				maps.Copy(holders, planned[s.ID])
 				planned[s.ID] = holders

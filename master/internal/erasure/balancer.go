@@ -85,7 +85,7 @@ func (b *balancer) repairsRun() bool {
 // sides returns the servers that take data.
 func (b *balancer) sides(servers *cluster) (sides []*side) {
 	p, claims := b.c.term.DefaultPlacement(), b.c.term.Ledger.Sum()
-	finalBytes := func(s *server) int64 { return s.room.With(claims[string(s.name)]).Final() }
+	finalBytes := func(s *server) int64 { return s.free.With(claims[string(s.name)]).Final() }
 	pool, taking, _ := servers.pool(finalBytes)
 	schemes := servers.schemesFor(p)
 	first := slices.IndexFunc(schemes, func(s state.Scheme) bool { return s.Shards() <= len(taking) })

@@ -110,7 +110,7 @@ func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	var ids []blob.VolumeID
 	policy, _ := c.term.ErasurePolicy()
 	// On a disk that is nearly full, an encoding can't wait for the sweep.
-	hurries := policy.Encodes() && c.term.RoomOf(hb.Disks).Tight()
+	hurries := policy.Encodes() && c.term.FreeOf(hb.Disks).Tight()
 	stopped := false
 	for i := range hb.Volumes {
 		info := &hb.Volumes[i]
@@ -273,7 +273,7 @@ func (c *Controller) concerns(v *state.Volume) bool {
 }
 
 // keep notes the outlook of a volume, and forgets a volume that is at rest. A volume that only waits is kept if there is room.
-func (c *Controller) keep(f *facts, o *outlook, room bool) {
+func (c *Controller) keep(f *facts, o *outlook, free bool) {
 	record := f.volume.Coding()
 	policy := f.flag
 	if f.volume != nil {
@@ -299,7 +299,7 @@ func (c *Controller) keep(f *facts, o *outlook, room bool) {
 		slices.ContainsFunc(record.Code.Holders, func(name state.ServerID) bool { return f.server(name).presence == unknown })
 	m := &f.memory
 	_, expanded := c.expanded[f.id]
-	if o.trouble == "" && !unlisted && !expanded && m.draft == nil && m.move == nil && !m.vacuum && (o.waits == "" && len(o.steps) == 0 || !room) {
+	if o.trouble == "" && !unlisted && !expanded && m.draft == nil && m.move == nil && !m.vacuum && (o.waits == "" && len(o.steps) == 0 || !free) {
 		delete(c.volumes, f.id)
 		return
 	}

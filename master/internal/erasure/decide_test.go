@@ -24,14 +24,14 @@ func factsOf(places, replication, policy string) *facts {
 	for i, at := range strings.Fields(places) {
 		name, how := state.ServerID(fmt.Sprint("s", i)), at[2:]
 		s := &server{name: name, address: string(name), dataCenter: at[:1], rack: at[1:2], presence: ready, codes: how != "o", draining: how == "d",
-			freeSlot: true, room: space.Room{Spare: 1 << 32, Work: 1 << 32, Volume: 1 << 30}}
+			freeSlot: true, free: space.Free{Spare: 1 << 32, Work: 1 << 32, Volume: 1 << 30}}
 		switch how {
 		case "a":
 			s.presence = away
 		case "g":
 			s.presence = gone
 		case "f":
-			s.room.Spare, s.room.Work = 1000, 1000
+			s.free.Spare, s.free.Work = 1000, 1000
 		}
 		f.servers, f.byName[name] = append(f.servers, s), s
 		if i < f.volume.Copies() {
@@ -142,7 +142,7 @@ func TestStepsOfACodedVolume(t *testing.T) {
 		return func(f *facts) {
 			f.members[0].DeletedByteCount, f.members[1].DeletedByteCount, f.alone = garbage, garbage, true
 			for _, s := range f.servers {
-				s.room.Spare, s.room.Work = -1<<16, free
+				s.free.Spare, s.free.Work = -1<<16, free
 			}
 		}
 	}
@@ -161,7 +161,7 @@ func TestStepsOfACodedVolume(t *testing.T) {
 			full(1<<20/5, 1<<19)(f)
 			f.members[0].Code, f.members[1].Code = 0, 0
 		}, "replacing the copy on s0 by the shards"},
-		"a member has no reserve": {func(f *facts) { full(1<<20/5, 1<<20)(f); f.servers[0].room.Work = 0 },
+		"a member has no reserve": {func(f *facts) { full(1<<20/5, 1<<20)(f); f.servers[0].free.Work = 0 },
 			"moving its index from s0 to a disk with space for a vacuum"},
 		"the store takes nothing": {func(f *facts) { full(1<<20/100, 1<<20)(f); f.refusing = true }, "vacuuming it"},
 		"a holder is drained, and no other server is left": {func(f *facts) {

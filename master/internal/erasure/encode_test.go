@@ -47,7 +47,7 @@ func TestGarbageIsKeptUntilACompactionFails(t *testing.T) {
 
 func TestGarbageIsKeptWithoutSpaceForACopy(t *testing.T) {
 	f := factsOf("a1 a1 a1", "001", "auto")
-	f.volume.Erasure, f.servers[0].room = &state.Erasure{Sealed: true}, space.Room{Spare: -1, Work: 600 << 10, Volume: 1 << 20}
+	f.volume.Erasure, f.servers[0].free = &state.Erasure{Sealed: true}, space.Free{Spare: -1, Work: 600 << 10, Volume: 1 << 20}
 	f.members[0].DeletedByteCount, f.members[1].DeletedByteCount = 1<<18, 1<<18
 	if steps := decide(f).steps; len(steps) != 1 || steps[0].keepBytes != 1<<20 || steps[0].claims != nil {
 		t.Errorf("%+v", steps)
@@ -58,7 +58,7 @@ func TestGarbageIsKeptWithoutSpaceForACopy(t *testing.T) {
 func TestEncodingWaitsForReservedSpace(t *testing.T) {
 	f := factsOf("a1 a1 a1 a1", "001", "auto")
 	var ledger space.Ledger
-	ledger.Set(space.Coding, f.id+1, space.Claims{"s3": {Takes: f.servers[3].room.Work}})
+	ledger.Set(space.Coding, f.id+1, space.Claims{"s3": {Takes: f.servers[3].free.Work}})
 	f.others = ledger.Beside(f.id)
 	if o := decide(f); len(o.steps) > 0 || !o.cramped || o.unfit {
 		t.Errorf("%+v", o)

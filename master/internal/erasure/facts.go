@@ -33,7 +33,7 @@ type server struct {
 	outdated         bool // it lacks wire.Shards.Feeds
 	draining         bool
 	freeSlot         bool
-	room             space.Room  // without the claims of jobs: see facts.room
+	free             space.Free  // without the claims of jobs: see facts.free
 	disks            []wire.Disk // as it has last reported them
 }
 
@@ -69,7 +69,7 @@ func (c *cluster) server(name state.ServerID) *server {
 	if s := c.byName[name]; s != nil {
 		return s
 	}
-	return &server{name: name, address: string(name), dataCenter: string(name), room: space.Room{Volume: int64(c.sizeLimitBytes)}}
+	return &server{name: name, address: string(name), dataCenter: string(name), free: space.Free{Volume: int64(c.sizeLimitBytes)}}
 }
 
 // policyOf returns the policy in force for a volume. recorded is false if it comes from the flag, which may differ between masters.
@@ -212,6 +212,6 @@ func (f *facts) nearlyEmpty() bool {
 	}
 	live := f.liveBytes()
 	return f.all(func(m *member) bool {
-		return m.reported && int64(live) <= f.server(m.name).room.Volume/shareOfFullSize && live <= m.LogLength/shareOfWritten
+		return m.reported && int64(live) <= f.server(m.name).free.Volume/shareOfFullSize && live <= m.LogLength/shareOfWritten
 	})
 }

@@ -182,7 +182,7 @@ func (c *Controller) CheckDrain(name state.ServerID) error {
 			continue
 		}
 		if to := f.target(&code, number); to != nil {
-			to.room = to.room.With(space.Claim{Takes: int64(f.shardBytes(&code))})
+			to.free = to.free.With(space.Claim{Takes: int64(f.shardBytes(&code))})
 		} else if narrows = true; f.hasServersFor(code.Scheme) || !f.mayNarrow() {
 			return fmt.Errorf("%w for the shards on %s, such as shard %d of volume %d: each of the %d shards of %s needs a volume server of its own, "+
 				"with free space. Add a server, or give the volumes a smaller scheme with erasure.set", node.ErrNoSpace, leaving.address, number, v.ID,

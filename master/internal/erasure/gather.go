@@ -25,7 +25,7 @@ func (c *Controller) survey() *cluster {
 	for s := range view.Servers() {
 		if node.HasReported(s) {
 			now.byName[s.ID] = &server{name: s.ID, dataCenter: s.DataCenter, rack: s.Rack, machine: s.Machine, codes: true, freeSlot: true,
-				room: t.RoomOf(nil)}
+				free: t.FreeOf(nil)}
 		}
 	}
 	for _, s := range c.last.servers {
@@ -44,7 +44,7 @@ func (c *Controller) survey() *cluster {
 			return
 		}
 		at := &server{name: state.ServerID(s.Name), address: s.URL, dataCenter: s.DataCenter, rack: s.Rack, presence: ready, codes: s.Codes,
-			machine: s.Machine, freeSlot: s.Free > 0, room: t.RoomOf(s.Disks), disks: s.Disks}
+			machine: s.Machine, freeSlot: s.Free > 0, free: t.FreeOf(s.Disks), disks: s.Disks}
 		at.outdated = c.inventory.isOutdated(at.name)
 		now.disks += repair.WorkingDisks(s.Disks)
 		now.depleted = now.depleted || len(topology.BrokenDisks(s.Disks)) > 0

@@ -10,11 +10,11 @@ import (
 // measureIntake sets intake, tight and refusing, for new blobs with so many copies. They describe the whole store, so one small disk
 // does not make it tight.
 func (c *cluster) measureIntake(copies int) {
-	spare, servers, machines := c.pool(func(s *server) int64 { return s.room.Spare })
+	spare, servers, machines := c.pool(func(s *server) int64 { return s.free.Spare })
 	c.intake = spare.Fits(space.Copies(copies, machines))
-	var mean space.Room
+	var mean space.Free
 	for _, s := range servers {
-		mean.Volume += s.room.Volume / int64(len(servers))
+		mean.Volume += s.free.Volume / int64(len(servers))
 	}
 	mean.Spare = c.intake / int64(max(len(servers), 1)) * int64(copies)
 	c.tight, c.refusing, c.volumeBytes = mean.Tight(), c.intake == 0, mean.Volume
@@ -25,7 +25,7 @@ func (f *facts) isDueEarly() bool {
 	fullBytes, onFull, onTight := int64(f.sizeLimitBytes), false, false
 	for i := range f.members {
 		if s := f.server(f.members[i].name); s.presence >= unknown {
-			fullBytes, onFull, onTight = min(fullBytes, s.room.Volume), onFull || s.room.Full(), onTight || s.room.Tight()
+			fullBytes, onFull, onTight = min(fullBytes, s.free.Volume), onFull || s.free.Full(), onTight || s.free.Tight()
 		}
 	}
 	if int64(f.liveBytes()) > fullBytes/shareOfFullSize {

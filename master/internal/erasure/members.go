@@ -22,7 +22,7 @@ func (f *facts) raised(copies int) (blob.Placement, bool) {
 	}
 	var all []state.ServerID
 	for _, s := range f.servers {
-		if f.isMember(s.name) || s.presence != gone && s.codes && (s.freeSlot || s.room.Full()) && !s.draining { // an index may use the reserve
+		if f.isMember(s.name) || s.presence != gone && s.codes && (s.freeSlot || s.free.Full()) && !s.draining { // an index may use the reserve
 			all = append(all, s.name)
 		}
 	}

@@ -221,7 +221,7 @@ func (f *facts) best(among []*server, holders []state.ServerID, membersFirst boo
 			cmp.Compare(centers[place{dataCenter: s.dataCenter}], centers[place{dataCenter: best.dataCenter}]),
 			cmp.Compare(racks[place{s.dataCenter, s.rack}], racks[place{best.dataCenter, best.rack}]),
 			cmp.Compare(machines[s.machineOf()], machines[best.machineOf()]),
-			cmp.Compare(f.roomAfter(best).Final(), f.roomAfter(s).Final())) < 0) && suits(s) {
+			cmp.Compare(f.freeAfter(best).Final(), f.freeAfter(s).Final())) < 0) && suits(s) {
 			best = s
 		}
 	}
@@ -315,7 +315,7 @@ func (f *facts) target(code *state.Code, number int) *server {
 	others := slices.Delete(slices.Clone(code.Holders), number, number+1)
 	for _, inReserve := range []bool{false, true} { // a repair uses the reserve of a disk only if no other disk has space
 		suits := func(s *server) bool {
-			return (inReserve || f.room(s).Takes(int64(f.shardBytes(code)))) && f.mayTake(code, number, s)
+			return (inReserve || f.free(s).Takes(int64(f.shardBytes(code)))) && f.mayTake(code, number, s)
 		}
 		if !whole && suits(holder) && !slices.Contains(f.memory.avoid, holder.name) {
 			return holder // the members need not learn a new holder

@@ -21,8 +21,8 @@ func TestStuckWork(t *testing.T) {
 		"no place for a drain": {func(f *facts) { f.servers[2].draining, f.servers[3].presence = true, gone }, wire.WorkDrain, "can take shard 2"},
 		"no space for more parity": {func(f *facts) {
 			third := f.members[0]
-			third.name, f.volume.Placement.Servers, f.servers[0].room.Work = "s2", 2, 0
-			f.alone, f.servers[3].room.Work = true, 0
+			third.name, f.volume.Placement.Servers, f.servers[0].free.Work = "s2", 2, 0
+			f.alone, f.servers[3].free.Work = true, 0
 			f.members, f.volume.Members = append(f.members, third), append(f.volume.Members, third.name)
 		}, wire.WorkEncoding, "it needs more parity shards, but a member has too little free space"},
 	} {

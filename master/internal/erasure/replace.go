@@ -29,7 +29,7 @@ func (c *coded) replace() (ending bool) {
 		final = "turning its shards into copies"
 	case primary.FileCount == 0:
 		final = "compacting it, because it is empty"
-	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *member) bool { return c.room(c.server(m.name)).Takes(int64(c.liveBytes())) }):
+	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *member) bool { return c.free(c.server(m.name)).Takes(int64(c.liveBytes())) }):
 		final = "compacting it, because it is nearly empty"
 	case c.stuck && c.plainSource() != nil, c.hopeless():
 		final = "giving up shards that can't be completed"
@@ -89,7 +89,7 @@ func (c *coded) spansDrain() bool {
 func (c *coded) sharesReserve() bool {
 	return slices.ContainsFunc(slices.Concat(c.volume.Members, c.code.Holders), func(name state.ServerID) bool {
 		s := c.server(name)
-		return s.presence >= unknown && !c.room(s).Passes(int64(c.liveBytes())+2*s.room.Volume)
+		return s.presence >= unknown && !c.free(s).Passes(int64(c.liveBytes())+2*s.free.Volume)
 	})
 }
 
@@ -97,10 +97,10 @@ func (c *coded) sharesReserve() bool {
 // reserve a repair has used. An index is small, so that costs little.
 func (c *coded) relocateIndex(m *member) {
 	live, at := int64(c.liveBytes()), c.server(m.name)
-	if !c.uses(m) || !c.alone || at.room.Passes(live-c.room(at).Frees) {
+	if !c.uses(m) || !c.alone || at.free.Passes(live-c.free(at).Frees) {
 		return
 	}
-	if len(c.offered(func(s *server) bool { return s.presence == ready && !c.isMember(s.name) && c.room(s).Passes(live) })) > 0 {
+	if len(c.offered(func(s *server) bool { return s.presence == ready && !c.isMember(s.name) && c.free(s).Passes(live) })) > 0 {
 		c.add(step{action: relocate, server: m.name, doing: fmt.Sprintf("moving its index from %s to a disk with space for a vacuum", at.address)})
 	}
 }
@@ -118,8 +118,8 @@ func (c *coded) relievesFullDisk() bool {
 	}
 	return slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool {
 		s := c.server(name)
-		return s.presence >= unknown && s.room.Full() &&
-			(primary.DeletedByteCount > primary.SizeBytes/share || int64(primary.DeletedByteCount)/int64(c.code.Scheme.Data) >= -s.room.Spare)
+		return s.presence >= unknown && s.free.Full() &&
+			(primary.DeletedByteCount > primary.SizeBytes/share || int64(primary.DeletedByteCount)/int64(c.code.Scheme.Data) >= -s.free.Spare)
 	})
 }
 

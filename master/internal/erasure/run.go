@@ -167,7 +167,7 @@ func (c *Controller) sendAll(f *facts, s *step) error {
 		switch s.order.Step {
 		case wire.StepBuild, wire.StepDelete:
 			c.inventory.refresh(part.server)
-			if f.server(part.server).room.Tight() { // the next decision depends on the space that is left
+			if f.server(part.server).free.Tight() { // the next decision depends on the space that is left
 				c.askForReports([]state.ServerID{part.server})
 			}
 		case wire.StepUse:

@@ -65,7 +65,7 @@ func newSim(seed uint64, decide func(*facts) outlook, seen map[string]int) *sim 
 		name := state.ServerID(fmt.Sprint("s", i))
 		s.servers = append(s.servers, &simServer{up: true, shards: map[shardKey]simShard{}, plans: map[uint64]bool{},
 			server: server{name: name, address: string(name), dataCenter: at[:1], rack: at[1:], codes: true, freeSlot: true,
-				room: space.Room{Spare: 1<<42 + s.rng.Int64N(9), Work: 1 << 43, Volume: 1 << 40}}})
+				free: space.Free{Spare: 1<<42 + s.rng.Int64N(9), Work: 1 << 43, Volume: 1 << 40}}})
 	}
 	s.asked, _ = blob.ParsePlacement(kind.replications[s.rng.IntN(len(kind.replications))])
 	s.servers[0].copy = &simCopy{}

@@ -8,12 +8,12 @@ import (
 	"weed/master/state"
 )
 
-// room returns the room of a server beside the jobs of other volumes.
-func (f *facts) room(s *server) space.Room { return s.room.With(f.others.On(string(s.name))) }
+// free returns the free space of a server beside the jobs of other volumes.
+func (f *facts) free(s *server) space.Free { return s.free.With(f.others.On(string(s.name))) }
 
-// roomAfter is room for the volume's next code, which replaces its plain copies and its shards.
-func (f *facts) roomAfter(s *server) space.Room {
-	return f.room(s).With(space.Claim{Frees: f.plainBytesOn(s) + f.shardBytesOn(s)})
+// freeAfter is free for the volume's next code, which replaces its plain copies and its shards.
+func (f *facts) freeAfter(s *server) space.Free {
+	return f.free(s).With(space.Claim{Frees: f.plainBytesOn(s) + f.shardBytesOn(s)})
 }
 
 func (f *facts) plainBytesOn(s *server) int64 {
@@ -41,27 +41,27 @@ func (f *facts) isExpanded() bool {
 // keepsShard reports whether a server has the space for a shard of the next code in the end. A shard that replaces a larger shard
 // always fits, or a full disk could never be vacuumed.
 func (f *facts) keepsShard(s *server, bytes int64) bool {
-	return bytes+f.marginOn(s) <= f.roomAfter(s).Final() || bytes <= f.shardBytesOn(s)
+	return bytes+f.marginOn(s) <= f.freeAfter(s).Final() || bytes <= f.shardBytesOn(s)
 }
 
 // marginOn returns what new shards leave on a disk that is much smaller than the others, until the whole store is nearly full. Its
 // reserve still grows when it gets a volume or an index. Without a margin, it would then be reported as full for most of the store's life.
 func (f *facts) marginOn(s *server) int64 {
-	if f.tight || 2*s.room.Volume > f.volumeBytes {
+	if f.tight || 2*s.free.Volume > f.volumeBytes {
 		return 0
 	}
-	return 5 * s.room.Volume / 2
+	return 5 * s.free.Volume / 2
 }
 
 // mayKeepShard is keepsShard if the running jobs fail, or have been counted twice. With borrows, the reserve counts too.
 func (f *facts) mayKeepShard(s *server, bytes int64, borrows bool) bool {
-	r := f.roomAfter(s).With(space.Claim{Takes: -f.others.On(string(s.name)).Takes})
+	r := f.freeAfter(s).With(space.Claim{Takes: -f.others.On(string(s.name)).Takes})
 	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees)
 }
 
 // buildsShard reports whether a server has the space to build a shard of the next code, beside all that it still holds then.
 func (f *facts) buildsShard(s *server, bytes int64, borrows bool) bool {
-	r := f.room(s)
+	r := f.free(s)
 	if f.volume.Coding().Code.ID != 0 { // the members get plain copies first, and then the old shards are deleted
 		if bytes -= f.shardBytesOn(s); f.isMember(s.name) && f.plainBytesOn(s) == 0 {
 			bytes += int64(f.liveBytes())
@@ -74,7 +74,7 @@ func (f *facts) buildsShard(s *server, bytes int64, borrows bool) bool {
 
 // takesShard reports whether a server has the space for a shard of the recorded code.
 func (f *facts) takesShard(code *state.Code, number int, s *server) bool {
-	r, bytes := f.room(s), int64(f.shardBytes(code))
+	r, bytes := f.free(s), int64(f.shardBytes(code))
 	switch {
 	case slices.ContainsFunc(f.shards, func(there shard) bool { return there.on == s.name && there.Code == code.ID && !there.Damaged }):
 		return true // it has been built already
@@ -88,7 +88,7 @@ func (f *facts) takesShard(code *state.Code, number int, s *server) bool {
 
 // lacksCopy returns a member that has no space for a compacted copy, or nil.
 func (f *facts) lacksCopy() *member {
-	return f.first(func(m *member) bool { return !f.room(f.server(m.name)).Passes(int64(f.liveBytes())) })
+	return f.first(func(m *member) bool { return !f.free(f.server(m.name)).Passes(int64(f.liveBytes())) })
 }
 
 // copyClaims returns the claims of a compaction that writes each copy again. The next encoding gives that space back.

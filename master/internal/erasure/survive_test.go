@@ -36,12 +36,12 @@ func TestSpaceDecidesWhenToEncode(t *testing.T) {
 	} {
 		f := factsOf("a1 a1 a1 a1 a1", "002", "auto")
 		for _, s := range f.servers {
-			s.room.Spare = max(c.spare, 1<<30)
+			s.free.Spare = max(c.spare, 1<<30)
 		}
 		for i := range f.members {
 			f.members[i].SizeBytes, f.members[i].ModifiedAtSecond = c.sizeBytes, f.now.Unix()
 		}
-		f.promises, f.servers[0].room.Spare = c.survives, c.spare
+		f.promises, f.servers[0].free.Spare = c.survives, c.spare
 		f.measureIntake(3)
 		if o := decide(f); (len(o.steps) == 1 && o.steps[0].change.Erasure.Sealed) != c.sealed {
 			t.Errorf("%s: %+v", name, o)
@@ -51,7 +51,7 @@ func TestSpaceDecidesWhenToEncode(t *testing.T) {
 
 func TestOneSmallDiskDoesNotMakeTheStoreTight(t *testing.T) {
 	f := factsOf("a1 a1 a1 a1 a1 a1", "002", "auto")
-	f.promises, f.servers[5].room = true, space.Room{Spare: -1, Volume: 1 << 26}
+	f.promises, f.servers[5].free = true, space.Free{Spare: -1, Volume: 1 << 26}
 	for i := range f.members {
 		f.members[i].SizeBytes, f.members[i].ModifiedAtSecond = 1<<29, f.now.Unix()
 	}

@@ -49,7 +49,7 @@ func readWishArgs(w *allocate.Wish, args *fasthttp.Args) (err error) {
 	if args.Len() == 0 {
 		return nil
 	}
-	if err = unserved.Check(unserved.Assign, func(name string) (string, bool) { return httpx.View(args.Peek(name)), args.Has(name) }); err != nil {
+	if err = unserved.Check(unserved.Assign, func(name string) (string, bool) { return httpx.View(args.Peek(name)), args.Has(name) }, nil); err != nil {
 		return err
 	}
 	if v := args.Peek("count"); len(v) > 0 {
@@ -72,6 +72,7 @@ func readWishArgs(w *allocate.Wish, args *fasthttp.Args) (err error) {
 	set(&w.Pref.Rack, args.Peek("rack"))
 	set(&w.Pref.DataNode, args.Peek("dataNode"))
 	set(&w.Near.Name, args.Peek("near"))
+	set(&w.NearDataCenter, args.Peek("nearDataCenter"))
 	w.Near.Streams = w.Near.Streams || args.GetBool("streams")
 	return nil
 }

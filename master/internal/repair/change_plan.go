@@ -117,16 +117,16 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 			ch.term.Tree.Release(plan)
 		}
 	}()
-	rooms := map[string]space.Room{} // less the copies that are planned
-	ch.term.Tree.WalkServers(func(s topology.ServerStatus) { rooms[s.Name] = ch.term.RoomOf(s.Disks).Pooled(s.Disks) })
-	anyFull := slices.ContainsFunc(slices.Collect(maps.Values(rooms)), space.Room.Full)
+	free := map[string]space.Free{} // less the copies that are planned
+	ch.term.Tree.WalkServers(func(s topology.ServerStatus) { free[s.Name] = ch.term.FreeOf(s.Disks).Pooled(s.Disks) })
+	anyFull := slices.ContainsFunc(slices.Collect(maps.Values(free)), space.Free.Full)
 	for _, v := range volumes {
 		size, isIndex := int64(copyBytes(ch.term.Tree, v)), v.Coding().Code.ID != 0
 		keep := ch.keepers(v, p)
 		for at := keep; len(at) < p.Copies(); {
 			full := false
 			plan, err := ch.reserve(v, p, at, func(server string) bool {
-				fits := rooms[server].Takes(size) || isIndex && rooms[server].Lends(size)
+				fits := free[server].Takes(size) || isIndex && free[server].Lends(size)
 				full = full || !fits
 				return !fits
 			})
@@ -137,7 +137,7 @@ func (ch *Changes) checkPlaces(volumes []*state.Volume, p blob.Placement) error 
 				return fmt.Errorf("%w: volume %d: %w. Nothing was changed", node.ErrRefused, v.ID, ch.explainNoPlace(err, v, p, keep))
 			}
 			plans, at = append(plans, plan), append(slices.Clone(at), *plan.Servers[0])
-			rooms[plan.Servers[0].Name] = rooms[plan.Servers[0].Name].With(space.Claim{Takes: size})
+			free[plan.Servers[0].Name] = free[plan.Servers[0].Name].With(space.Claim{Takes: size})
 		}
 	}
 	return nil

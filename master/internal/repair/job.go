@@ -38,7 +38,7 @@ const (
 	forDrain   Purpose = "drain"   // a server is to be emptied
 	forReplica Purpose = "replica" // an operator does not want to wait for the repair
 	forChange  Purpose = "change"  // the volume is to have another placement
-	forSpread  Purpose = "spread"  // a machine holds more than its share of the copies, or a member has no space for a vacuum
+	forSpread  Purpose = "spread"  // a machine holds more than its share, a volume leaves its rack, or a member has no space for a vacuum
 )
 
 // limited reports whether a copy waits for replication capacity. An operator's job does not wait, but it counts.
@@ -182,6 +182,7 @@ func (rp *Controller) advanceJobs(pulse bool) {
 	rp.startRepairs()
 	rp.dropSurplus()
 	rp.spreader.start(pulse)
+	rp.racks.start()
 	for _, c := range rp.Copies.next(pulse) {
 		rp.Copies.steps.Start(c.ID, func() error {
 			over, err := rp.advance(c)

@@ -87,7 +87,14 @@ func (rp *Controller) repair(v *state.Volume, why Purpose, on string) error {
 	if isOlder(rp.term.Tree, v) {
 		return fmt.Errorf("%w: its last copy is older than the volume was", node.ErrRefused)
 	}
-	plan, err := rp.reserveCopy(v, "", why.limited(), on)
+	reserve := func() (*topology.Reservation, error) { return rp.reserveCopy(v, "", why.limited(), on) }
+	var plan *topology.Reservation
+	var err error
+	if on == "" {
+		plan, err = rp.racks.reserve(v, why.limited(), reserve)
+	} else {
+		plan, err = reserve()
+	}
 	if err != nil {
 		return err
 	}

@@ -22,6 +22,7 @@ type Controller struct {
 	starvation
 	drains    drains
 	spreader  spreader
+	racks     rackMover
 	handovers handovers
 	hurry     atomic.Pointer[time.Time] // copies that have been missing since before then do not wait for the repair delay
 	reuse     func(...blob.VolumeID)    // see Start
@@ -35,6 +36,7 @@ func New(t *term.Term, g *groups.Controller) *Controller {
 	rp.Allowance = Allowance{rp}
 	rp.Orphans = Orphans{rp: rp, findings: map[blob.VolumeID]map[state.ServerID]finding{}}
 	rp.handovers = handovers{rp: rp, ordered: map[blob.VolumeID]handover{}}
+	rp.racks = rackMover{rp: rp, leaving: map[blob.VolumeID]rack{}}
 	rp.starvation.rp, rp.spreader.rp = rp, rp
 	return rp
 }

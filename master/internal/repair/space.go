@@ -39,7 +39,7 @@ func (rp *Controller) requestFor(v *state.Volume, key topology.LayoutKey, others
 func (rp *Controller) reserve(r request) (*topology.Reservation, error) {
 	claims, taken, short := rp.term.Ledger.Sum(), map[string]bool{}, false
 	for server, claim := range claims { // the topology calls avoid with its lock held
-		taken[server] = claim.Takes > 0 && !rp.term.RoomOn(server).With(claim).Takes(r.bytes)
+		taken[server] = claim.Takes > 0 && !rp.term.FreeOn(server).With(claim).Takes(r.bytes)
 	}
 	plan, err := rp.term.Tree.ReserveCopy(r.key, r.others, uint64(r.bytes), func(server string) bool {
 		if r.avoid(server) {
@@ -63,12 +63,12 @@ func (rp *Controller) reserve(r request) (*topology.Reservation, error) {
 func (rp *Controller) inReserve(r request, claims space.Claims) (plan *topology.Reservation) {
 	var most int64
 	rp.term.Tree.WalkServers(func(s topology.ServerStatus) {
-		room := rp.term.RoomOf(s.Disks).With(claims[s.Name]).With(space.Claim{Frees: r.frees})
-		if !s.Heard || !room.Tight() || room.Work <= most || !room.Lends(r.bytes) || rp.term.Tree.Draining(s.Name) || r.avoid(s.Name) {
+		free := rp.term.FreeOf(s.Disks).With(claims[s.Name]).With(space.Claim{Frees: r.frees})
+		if !s.Heard || !free.Tight() || free.Work <= most || !free.Lends(r.bytes) || rp.term.Tree.Draining(s.Name) || r.avoid(s.Name) {
 			return
 		}
 		if fitting, _, _ := rp.term.Tree.Suits(r.key.Placement, r.others, s.Name); fitting {
-			plan, most = &topology.Reservation{Key: r.key, Servers: []*topology.Location{s.Location}}, room.Work
+			plan, most = &topology.Reservation{Key: r.key, Servers: []*topology.Location{s.Location}}, free.Work
 		}
 	})
 	return plan
@@ -82,7 +82,7 @@ func (rp *Controller) Relocate(v *state.Volume, from state.ServerID, workBytes i
 	}
 	rp.term.Tree.WalkServers(func(s topology.ServerStatus) {
 		server := state.ServerID(s.Name)
-		if !rp.term.RoomOf(s.Disks).With(claims[s.Name]).Passes(workBytes) || slices.Contains(v.Members, server) ||
+		if !rp.term.FreeOf(s.Disks).With(claims[s.Name]).Passes(workBytes) || slices.Contains(v.Members, server) ||
 			rp.term.HasCopy(v.ID, s.Name) || rp.Copies.Avoids(v.ID, server, now) {
 			unsuited[s.Name] = true
 		}

@@ -5,10 +5,10 @@ import (
 	"weed/internal/wire"
 )
 
-// RoomOf returns the room of a volume server with some disks, without the claims of jobs.
-func (t *Term) RoomOf(disks []wire.Disk) space.Room {
-	return space.RoomOf(disks, t.Cfg.VolumeSizeLimitBytes)
+// FreeOf returns the free space of a volume server with some disks, without the claims of jobs.
+func (t *Term) FreeOf(disks []wire.Disk) space.Free {
+	return space.FreeOf(disks, t.Cfg.VolumeSizeLimitBytes)
 }
 
-// RoomOn is RoomOf for the server with a name.
-func (t *Term) RoomOn(server string) space.Room { return t.RoomOf(t.Tree.DisksOf(server)) }
+// FreeOn is FreeOf for the server with a name.
+func (t *Term) FreeOn(server string) space.Free { return t.FreeOf(t.Tree.DisksOf(server)) }

@@ -25,7 +25,7 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 		volumes = vc.term.Among([]blob.VolumeID{id})
 		servers = volumes
 	}
-	vc.askForReports(servers)
+	vc.askForReports(servers, id)
 	var refused error // set only if id is not 0
 	var mu sync.Mutex // guards skipped
 	skipped := vc.unreported(id)
@@ -100,11 +100,13 @@ func skippedOf(at garbage, err error) SkippedVolume {
 	return s
 }
 
-// askForReports asks some servers for a heartbeat now, because the operator may want to reclaim blobs that were deleted a moment ago. If a
+// askForReports asks some servers for a heartbeat now, because the operator may want to reclaim blobs that were deleted a moment ago, or that
+// have expired. If a
 // server does not respond, its last report is used.
-func (vc *Controller) askForReports(over term.Walk) {
+func (vc *Controller) askForReports(over term.Walk, id blob.VolumeID) {
 	var servers []string
 	over(func(s topology.ServerStatus) { servers = append(servers, s.Name) })
+	async.Each(vc.term.Clock, len(servers), func(i int) { vc.countExpired(servers[i], id) })
 	ctx, cancel := vc.term.Clock.WithTimeout(vc.term.Ctx, "", reportTimeout)
 	defer cancel()
 	async.Each(vc.term.Clock, len(servers), func(i int) {
@@ -112,4 +114,18 @@ func (vc *Controller) askForReports(over term.Walk) {
 			vc.term.Log.Info("a volume server does not report", "server", vc.term.AddressOf(state.ServerID(servers[i])), "err", err)
 		}
 	})
+}
+
+// countExpired returns when a server has counted the expired blobs of the volume id, or of all its volumes if id is 0. An error ends the wait:
+// the server is too old to count, or it will not report either.
+func (vc *Controller) countExpired(server string, id blob.VolumeID) {
+	for order := (wire.CountExpired{ID: uint32(id), Running: true}); order.Running; {
+		var next wire.CountExpired
+		ctx, cancel := vc.term.Clock.WithTimeout(vc.term.Ctx, "", reportTimeout)
+		err := vc.term.Tell(ctx, server, wire.PathVolumeExpired, order, &next)
+		if cancel(); err != nil {
+			return
+		}
+		order = next
+	}
 }

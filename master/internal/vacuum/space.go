@@ -61,16 +61,16 @@ func (vc *Controller) spaceFor(at garbage, holeBytes uint64) error {
 		if p.Disk == nil {
 			continue
 		}
-		room, need := space.Room{Work: space.WorkOf(p.Disk)}, int64(at.copyBytes)
+		free, need := space.Free{Work: space.WorkOf(p.Disk)}, int64(at.copyBytes)
 		if !at.inPlace { // other vacuums do not count, because a disk compacts one volume at a time
-			room = room.With(space.Claim{Takes: vc.term.Ledger.Writing(server, space.Copying, space.Coding)})
+			free = free.With(space.Claim{Takes: vc.term.Ledger.Writing(server, space.Copying, space.Coding)})
 		}
 		if p.Disk.Punches {
 			need -= int64(holeBytes)
 		}
-		if !room.Passes(need) {
+		if !free.Passes(need) {
 			disk := *p.Disk
-			disk.CopyBytes = uint64(max(room.Work, 0))
+			disk.CopyBytes = uint64(max(free.Work, 0))
 			return &noSpaceError{server: vc.term.AddressOf(state.ServerID(server)), disk: disk, needBytes: at.copyBytes}
 		}
 	}

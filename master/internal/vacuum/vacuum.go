@@ -135,20 +135,23 @@ func (vc *Controller) garbageOf(v *state.Volume, info *wire.VolumeInfo) garbage 
 	at := garbage{id: v.ID, primary: string(v.Primary), disk: info.Disk, server: string(v.Primary), extent: topology.ExtentOf(info),
 		complete: true, short: len(v.Members) < v.Copies(), sizeBytes: info.SizeBytes, deletedBytes: min(info.DeletedByteCount, info.SizeBytes)}
 	at.starved = at.short && vc.copier.IsStarved(v)
-	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
-	at.holeBytes = at.deletedBytes - min(at.deletedBytes, holeLossBytes*info.DeleteCount)
-	if at.coded = v.Coding().Code.ID != 0; at.coded {
-		at.holeBytes = 0
-	}
 	for _, m := range v.Members {
 		if m == v.Primary {
 			continue
 		}
 		p := vc.term.Tree.Presence(v.ID, string(m))
 		at.complete = at.complete && p.Holds && p.InSync
+		if p.Holds && p.Extent.SameFile(topology.ExtentOf(info)) { // a copy on a full disk counts its expired blobs before the primary does
+			at.deletedBytes = max(at.deletedBytes, min(p.DeletedBytes, at.sizeBytes))
+		}
 		if at.lags = at.lags || p.Holds && !p.Extent.SameFile(at.extent); p.Holds && compactedLater(p.Extent, at.extent) {
 			at.server, at.extent = string(m), p.Extent
 		}
+	}
+	at.copyBytes = at.sizeBytes - at.deletedBytes + indexEntryBytes*info.FileCount
+	at.holeBytes = at.deletedBytes - min(at.deletedBytes, holeLossBytes*info.DeleteCount)
+	if at.coded = v.Coding().Code.ID != 0; at.coded {
+		at.holeBytes = 0
 	}
 	for _, m := range v.Members {
 		if string(m) != at.server {

@@ -1,6 +1,7 @@
 package bucket
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 
@@ -30,12 +31,16 @@ func (h *Handlers) listObjects(c *call.Request) error {
 		}
 		return err
 	}
-	page, err := h.Buckets.List(c.Ctx, c.Bucket, objects.ListOptions{Prefix: l.Prefix, Delimiter: l.Delimiter, From: from, Limit: l.MaxKeys, Brief: true})
+	detailed, limit := wantsDetails(c, l.MaxKeys)
+	page, err := h.Buckets.List(c.Ctx, c.Bucket, objects.ListOptions{Prefix: l.Prefix, Delimiter: l.Delimiter, From: from, Limit: limit, Brief: !detailed})
 	if err != nil {
 		return err
 	}
 	c.Reply.Set("x-amz-bucket-region", c.In.Region())
 	l.Prefixes, l.Objects = page.Prefixes, entries(page.Objects, !l.V2 || c.Params.Get("fetch-owner") == "true")
+	for i := 0; detailed && i < len(l.Objects); i++ {
+		l.Objects[i].Details = detailsOf(c, &page.Objects[i], "")
+	}
 	if l.Truncated = page.Next != ""; l.Truncated {
 		if l.V2 {
 			l.NextToken = base64.RawURLEncoding.EncodeToString([]byte(page.Next))
@@ -117,8 +122,9 @@ func (h *Handlers) listVersions(c *call.Request) error {
 	if l.MaxKeys == 0 {
 		return c.Reply.XML(l.AppendXML(nil))
 	}
+	detailed, limit := wantsDetails(c, l.MaxKeys)
 	page, err := h.Buckets.Versions().List(c.Ctx, c.Bucket, objects.VersionOptions{Prefix: l.Prefix, Delimiter: l.Delimiter,
-		AfterKey: l.KeyMarker, AfterVersion: l.VersionMarker, Limit: l.MaxKeys})
+		AfterKey: l.KeyMarker, AfterVersion: l.VersionMarker, Limit: limit, Whole: detailed})
 	if err != nil {
 		return err
 	}
@@ -127,6 +133,11 @@ func (h *Handlers) listVersions(c *call.Request) error {
 		v, shown := &page.Versions[i], &l.Objects[i]
 		*shown = entry(&v.Object, true)
 		shown.VersionID, shown.Noncurrent, shown.DeleteMarker = v.VersionID, !v.Latest, v.DeleteMarker
+		if detailed && v.Latest {
+			shown.Details = detailsOf(c, &v.Object, "")
+		} else if detailed {
+			shown.Details = detailsOf(c, &v.Object, cmp.Or(v.VersionID, objects.NullVersion))
+		}
 	}
 	if n := len(page.Versions); n > 0 {
 		l.NextKey, l.NextVersion = page.Versions[n-1].Key, page.Versions[n-1].Marker()

@@ -3,6 +3,8 @@ package object
 import (
 	"net/http"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 
 	"weed/filer/objects"
@@ -17,6 +19,9 @@ import (
 )
 
 func (h *Handlers) deleteObject(c *call.Request) error {
+	if err := h.checkForce(c); err != nil {
+		return err
+	}
 	marker, err := h.remove(c, c.Key, arg.VersionID(c.Params), c.Get("if-match"))
 	if err != nil {
 		return err
@@ -28,6 +33,24 @@ func (h *Handlers) deleteObject(c *call.Request) error {
 		c.ShowMarker(marker)
 	}
 	return c.Reply.Status(http.StatusNoContent)
+}
+
+// checkForce refuses MinIO's forced deletion, which also removes all versions, and all keys below the key. Many programs set the header
+// for a single object. So the request passes if a plain deletion has the same result.
+func (h *Handlers) checkForce(c *call.Request) error {
+	if force, _ := strconv.ParseBool(c.Get("x-minio-force-delete")); !force {
+		return nil
+	}
+	below := strings.TrimSuffix(c.Key, "/") + "/"
+	// The outcome shows whether keys exist below the key, so a client that may not list them is always refused.
+	if c.In.Versioning == objects.Unversioned && c.Rights.PermitPlan(below) == nil {
+		page, err := h.Buckets.List(c.Ctx, c.Bucket, objects.ListOptions{Prefix: below, From: c.Key + "\x00", Limit: 1, Brief: true})
+		if err != nil || len(page.Objects) == 0 {
+			return err
+		}
+	}
+	return s3err.NotImplemented.Because("the header x-minio-force-delete is not supported here: a deletion removes one object or one version. " +
+		"mc rm --recursive --force --versions removes all of them below a prefix")
 }
 
 // remove deletes an object or a version. It returns the delete marker that it has added or removed, or nil.

@@ -14,6 +14,7 @@ import (
 	"weed/replica"
 	"weed/replication"
 	"weed/volume/internal/core"
+	"weed/volume/internal/expiry"
 	"weed/volume/internal/foreign"
 	"weed/volume/internal/heartbeat"
 	"weed/volume/internal/httperr"
@@ -31,6 +32,7 @@ type Config struct {
 
 	Node         *core.Node
 	Heartbeat    *heartbeat.Reporter
+	Expiry       *expiry.Counter
 	Scrubber     *scrub.Scrubber
 	Vacuum       *vacuum.Compactor
 	Preparations *foreign.Preparations
@@ -76,8 +78,10 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathVolumeMark:   {httpx.AccessSecret, s.postMark, post},
 		wire.PathVolumeReport: {httpx.AccessSecret, s.postReport, post},
 		wire.PathVolumeExpire: {httpx.AccessSecret, s.postExpire, post},
-		wire.PathVolumeVacuum: {httpx.AccessSecret, s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
-		wire.PathDisk:         {httpx.AccessSecret, s.postDisk, post},
+
+		wire.PathVolumeExpired: {httpx.AccessSecret, s.postExpired, post},
+		wire.PathVolumeVacuum:  {httpx.AccessSecret, s.serveVacuum, []string{fasthttp.MethodGet, fasthttp.MethodPost}},
+		wire.PathDisk:          {httpx.AccessSecret, s.postDisk, post},
 
 		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
 		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},

@@ -7,6 +7,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/storage"
 )
@@ -36,4 +37,14 @@ func (s *handler) expire(order wire.ExpireVolume) error {
 		return fmt.Errorf("volume %d: %w: this server is not its primary", order.ID, storage.ErrAlive)
 	}
 	return v.Exclusive(func(l *storage.Log) error { return l.Expire(time.Unix(order.ModifiedAtSecond, 0)) })
+}
+
+// postExpired has expired blobs counted: see wire.PathVolumeExpired.
+func (s *handler) postExpired(ctx *fasthttp.RequestCtx) {
+	var order wire.CountExpired
+	if err := s.readCommand(ctx, &order); err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, s.cfg.Expiry.Request(order))
 }

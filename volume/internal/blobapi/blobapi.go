@@ -6,6 +6,7 @@ import (
 	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/semaphore"
 
+	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/cluster/failures"
 	"weed/internal/http/httpx"
@@ -23,6 +24,9 @@ type Config struct {
 	FileSizeLimitBytes int64
 	ReadRedirect       bool
 	FixOrientation     bool
+	// Proxy fetches the blobs of volumes that are not here. If it is nil, readers are redirected. It is not the client for other servers'
+	// requests, because slow readers must not take the connections that writes need.
+	Proxy *client.Client
 
 	Budget    *httpx.Budget       // for the bodies of uploads
 	Deflating *semaphore.Weighted // of DeflatingBytes: content whose compressed form is in memory
@@ -84,7 +88,9 @@ func IsBlob(path []byte) bool { return len(path) > 1 && path[1] >= '0' && path[1
 func (s *Handler) Serve(ctx *fasthttp.RequestCtx, path []byte) {
 	switch string(ctx.Method()) {
 	case fasthttp.MethodGet, fasthttp.MethodHead:
-		s.get(ctx, path)
+		if s.serves(ctx, unserved.BlobGet) {
+			s.get(ctx, path)
+		}
 		s.metrics.Get.count(ctx)
 	case fasthttp.MethodPost, fasthttp.MethodPut:
 		if s.serves(ctx, unserved.BlobPut) {
@@ -107,7 +113,7 @@ func (s *Handler) serves(ctx *fasthttp.RequestCtx, what unserved.Request) bool {
 		return true
 	}
 	args := ctx.QueryArgs()
-	err := unserved.Check(what, func(name string) (string, bool) { return string(args.Peek(name)), args.Has(name) })
+	err := unserved.Check(what, func(name string) (string, bool) { return string(args.Peek(name)), args.Has(name) }, nil)
 	if err != nil {
 		s.fail(ctx, err)
 	}

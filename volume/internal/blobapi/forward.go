@@ -142,13 +142,7 @@ func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) b
 			s.node.Troubles.Note(&otherSilent, copyPlace{r.Volume(), other}, err, "volume", r.Volume(), "server", other)
 			continue
 		}
-		ctx.SetStatusCode(status)
-		ctx.Response.Header.SetNoDefaultContentType(true)
-		for _, f := range fields {
-			if status != fasthttp.StatusNotModified || f.Name != fasthttp.HeaderContentType { // which nobody has sent
-				ctx.Response.Header.Set(f.Name, f.Value)
-			}
-		}
+		copyHead(ctx, status, fields)
 		if ctx.IsHead() {
 			ctx.Response.SkipBody = true
 			ctx.Response.Header.SetContentLength(length)
@@ -158,6 +152,17 @@ func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) b
 		return true
 	}
 	return false
+}
+
+// copyHead gives the response the status and the headers of another server's response.
+func copyHead(ctx *fasthttp.RequestCtx, status int, fields []client.Field) {
+	ctx.SetStatusCode(status)
+	ctx.Response.Header.SetNoDefaultContentType(true)
+	for _, f := range fields {
+		if status != fasthttp.StatusNotModified || f.Name != fasthttp.HeaderContentType { // which nobody has sent
+			ctx.Response.Header.Set(f.Name, f.Value)
+		}
+	}
 }
 
 // settlesRead reports whether another copy's response to a read is final.

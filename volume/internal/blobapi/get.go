@@ -48,7 +48,7 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	v, ok := s.node.Store.Volume(p.Volume)
 	if !ok {
-		s.redirect(ctx, p.Volume)
+		s.redirect(ctx, p.FileID)
 		return
 	}
 	r := readers.Get().(*reader)
@@ -66,7 +66,7 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 		}
 	}
 	if !ok {
-		s.redirectUnsure(ctx, copied)
+		s.redirectUnsure(ctx, copied, p.FileID)
 		return
 	}
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/task/outage"
+	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"
 	"weed/storage"
@@ -29,8 +30,9 @@ func separator(query []byte) string {
 	return "&"
 }
 
-// redirect sends a reader to a server that holds the volume.
-func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
+// redirect sends a reader to a server that holds the volume, or fetches the blob from there.
+func (s *Handler) redirect(ctx *fasthttp.RequestCtx, fid blob.FileID) {
+	id := fid.Volume
 	if !s.cfg.ReadRedirect && s.node.AnyDiskOut() { // 404 would say that the blob was deleted
 		s.fail(ctx, httperr.ErrDiskOut)
 		return
@@ -71,6 +73,10 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 		s.fail(ctx, err)
 		return
 	}
+	if s.cfg.Proxy != nil && len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) == 0 { // two proxies with stale locations must not ask each other
+		s.proxy(ctx, fid)
+		return
+	}
 	u := ctx.URI()
 	path := string(u.PathOriginal())
 	if path == "" || path[0] != '/' {
@@ -87,9 +93,9 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, id blob.VolumeID) {
 }
 
 // redirectUnsure answers a read of a copy that can't be served.
-func (s *Handler) redirectUnsure(ctx *fasthttp.RequestCtx, r *replica.Member) {
+func (s *Handler) redirectUnsure(ctx *fasthttp.RequestCtx, r *replica.Member, fid blob.FileID) {
 	if r.Status().Role == replication.Outside && s.cfg.ReadRedirect { // without a redirect, 404 would say that the blob was deleted
-		s.redirect(ctx, r.Volume())
+		s.redirect(ctx, fid)
 		return
 	}
 	s.fail(ctx, storage.ErrWait)

@@ -1,0 +1,39 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+)
+
+// Proxy sends a GET or HEAD of a blob to the copies of its volume in turn, and opens the first response that is final. It is for a volume
+// server that lacks the volume: r is the request of that server's client, and r.Host is the server itself, which is never asked.
+//
+// Errors are those of Download. The caller closes the Download.
+func (c *Client) Proxy(ctx context.Context, fid string, r *Request) (status int, d *Download, err error) {
+	err = c.onReplicas(ctx, fid, true, func(host string, watched bool) error {
+		if host == r.Host {
+			return fmt.Errorf("%w: %s does not serve its copy", ErrUnavailable, host)
+		}
+		o := &outgoing{method: r.Method, host: host, path: r.Path, header: r.Header, idempotent: true, watched: watched}
+		cn, err := c.start(ctx, o)
+		if err != nil {
+			return err
+		}
+		switch status = cn.head.StatusCode(); {
+		case status == http.StatusMovedPermanently: // the volume has left that server too, so the masters are asked again
+			return fmt.Errorf("%w: %s", ErrUnavailable, c.finishError(ctx, cn, o).Error())
+		case status == http.StatusNotFound, status == http.StatusTooManyRequests, status >= http.StatusInternalServerError:
+			return c.finishError(ctx, cn, o)
+		}
+		for name, value := range cn.head.All() {
+			r.AnswerField(name, value)
+		}
+		d, err = c.openBody(ctx, cn, o, fid)
+		return err
+	})
+	if err != nil {
+		return 0, nil, fmt.Errorf("proxy %s: %w", fid, err)
+	}
+	return status, d, nil
+}
