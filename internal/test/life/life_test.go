@@ -43,6 +43,9 @@ var scrubLife string
 //go:embed testdata/full.life
 var fullLife string
 
+//go:embed testdata/metadata.life
+var metadataLife string
+
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != rowCounter {
 		testcluster.Main(m)
@@ -89,7 +92,7 @@ func TestStoriesUseAllSteps(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range parseSteps(scrubLife + fullLife) {
+	for _, step := range parseSteps(scrubLife + fullLife + metadataLife) {
 		told[strings.Fields(step)[0]] = true
 	}
 	for verb := range verbs {
@@ -121,6 +124,8 @@ type life struct {
 	clients      *clients
 	point        *point
 	ballast      []*item
+	small        []*item
+	largeFiles   []int64              // the sizes of the copies of filer.db before the small objects were deleted
 	advised      map[string]time.Time // since when weed status prints each command
 	background   sync.WaitGroup
 }
@@ -239,6 +244,7 @@ var verbs = map[string]func(l *life, args []string){
 	"exercise": (*life).exercise, "churn": (*life).churn,
 
 	"size": (*life).setDiskSize, "ballast": (*life).addBallast, "shed": (*life).shedBallast, "above": (*life).checkAbove, "twin": (*life).restoreTwin,
+	"small": (*life).addSmall, "clear": (*life).clearSmall, "copying": (*life).awaitCopying, "shrunk": (*life).awaitShrunk,
 }
 
 func (l *life) machine(name string) *machine {
