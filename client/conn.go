@@ -44,6 +44,8 @@ type outgoing struct {
 	answerField func(name, value []byte) // see Request
 	watched     bool                     // see startWatched
 
+	anonymous bool // the connection must not prove the secret
+
 	// See authorize.
 	fid           string    // of a request for a blob
 	use           trust.Use // of the blob

@@ -182,7 +182,7 @@ func (c *Client) start(ctx context.Context, o *outgoing) (*conn, error) {
 }
 
 func (c *Client) keyOf(o *outgoing) hostKey {
-	if o.fid != "" {
+	if o.fid != "" || o.anonymous {
 		return c.blobKey(o.host)
 	}
 	return hostKey{addr: o.host}

@@ -8,14 +8,15 @@ import (
 
 // Proxy sends a GET or HEAD of a blob to the copies of its volume in turn, and opens the first response that is final. It is for a volume
 // server that lacks the volume: r is the request of that server's client, and r.Host is the server itself, which is never asked.
+// vouches says that the caller has checked the client's token. Otherwise the request goes without the cluster's secret, and the copy checks it.
 //
 // Errors are those of Download. The caller closes the Download.
-func (c *Client) Proxy(ctx context.Context, fid string, r *Request) (status int, d *Download, err error) {
+func (c *Client) Proxy(ctx context.Context, fid string, r *Request, vouches bool) (status int, d *Download, err error) {
 	err = c.onReplicas(ctx, fid, true, func(host string, watched bool) error {
 		if host == r.Host {
 			return fmt.Errorf("%w: %s does not serve its copy", ErrUnavailable, host)
 		}
-		o := &outgoing{method: r.Method, host: host, path: r.Path, header: r.Header, idempotent: true, watched: watched}
+		o := &outgoing{method: r.Method, host: host, path: r.Path, header: r.Header, idempotent: true, watched: watched, anonymous: !vouches}
 		cn, err := c.start(ctx, o)
 		if err != nil {
 			return err

@@ -97,3 +97,16 @@ func TestReadTokens(t *testing.T) {
 		}
 	}
 }
+
+// Without a Host header, the beginning of a target that starts with two slashes counts as the host. The primary would read the same target
+// as a path, and find another blob than the one for which the first server has checked the token.
+func TestForwardedRequestNamesTheCheckedBlob(t *testing.T) {
+	p := pairUpWith(t, "", func(int, *Config) {})
+	p.nodes[0].put("/3,02637037d6", "of another user")
+	p.nodes[0].put("/3,03637037d6", "own")
+	if got := p.nodes[1].talk("DELETE //3%2f02637037d6%2f@x/../3,03637037d6 HTTP/1.0\r\n\r\n"); !strings.Contains(got, " 202 ") {
+		t.Fatal(got)
+	}
+	p.nodes[0].get("/3,02637037d6").want(200)
+	p.nodes[0].get("/3,03637037d6").want(404)
+}

@@ -152,7 +152,7 @@ func TestReadsAreProxied(t *testing.T) {
 	n.get("/3,02637037d6?dl=1").want(200).is(text).has("Content-Disposition", `attachment; filename="a.txt"`)
 	n.get("/3,02637037d6", "Accept-Encoding", "gzip").want(200).has("Content-Encoding", "gzip")
 	n.get("/3,03637037d6").want(404)
-	n.get(fid, wire.HeaderPassedOn, "1").want(301) // another proxy has asked
+	n.get(fid, "Weed-Proxied", "1").want(301) // another proxy has asked
 
 	holder.stop()
 	n.get(fid).want(503).has("Retry-After", "1")

@@ -4,6 +4,7 @@ package testcluster
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"image"
 	"image/png"
@@ -15,7 +16,11 @@ import (
 	"testing"
 	"time"
 
+	"weed/client"
+	"weed/internal/blob"
 	"weed/internal/http/unserved"
+	"weed/internal/security/secret"
+	"weed/internal/security/trust"
 	"weed/internal/test/miniotest"
 	"weed/s3/request"
 	"weed/s3/signature"
@@ -347,4 +352,36 @@ func TestReadsStayInTheDataCenter(t *testing.T) {
 	}
 	near.Kill()
 	s.must(Do("GET", filer.URL("/100-0"), ""))
+}
+
+// A proxy without -readTokens must not open the blobs of a server that has the flag.
+func TestProxyLendsNoSecret(t *testing.T) {
+	t.Parallel()
+	file, own := filepath.Join(t.TempDir(), "secret"), secret.New()
+	if err := secret.Write(file, own); err != nil {
+		t.Fatal(err)
+	}
+	c, with := New(t), "-secretFile="+file
+	master := c.StartMaster(with, "-readTokens")
+	c.StartVolume(with, "-readTokens")
+	cluster, err := client.New(client.Config{Masters: []string{master.Addr}, Trust: trust.New(own, trust.Required)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	var a client.Assignment
+	WaitFor(t, "a blob is stored", func() (err error) {
+		if a, err = cluster.Assign(t.Context(), client.AssignOptions{}); err == nil {
+			_, err = cluster.Upload(t.Context(), a.FID, &client.Blob{Data: []byte("text")})
+		}
+		return err
+	})
+	id, _ := blob.ParseFileID(a.FID)
+	token := "Authorization: Bearer " + trust.New(own, trust.Required).Sign(trust.Read, id, 1, trust.Life)
+	for _, checks := range []string{"-readTokens=false", "-readTokens"} {
+		url := c.StartVolume(with, checks, "-readMode=proxy").URL("/" + a.FID)
+		if err := errors.Join(Do("GET", url, "").Want(401), Do("GET", url, "", token).Want(200)); err != nil {
+			t.Errorf("%s: %v", checks, err)
+		}
+	}
 }

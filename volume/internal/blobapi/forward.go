@@ -30,10 +30,11 @@ var notPassedOn = map[string]bool{
 	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true,
 }
 
-// passedOn returns the request to forward to another server, without its body.
-func (s *Handler) passedOn(ctx *fasthttp.RequestCtx) client.Request {
+// passedOn returns the request to forward to another server, with the header mark and without its body. It has the path as this server has
+// read it, and not the client's own text. The other server trusts this server's check of the token, and could find another blob in that text.
+func (s *Handler) passedOn(ctx *fasthttp.RequestCtx, mark string) client.Request {
 	r := client.Request{
-		Method: string(ctx.Method()), Path: string(ctx.RequestURI()), Header: []client.Field{{Name: wire.HeaderPassedOn, Value: "1"}},
+		Method: string(ctx.Method()), Path: string(ctx.URI().RequestURI()), Header: []client.Field{{Name: mark, Value: "1"}},
 	}
 	for name, value := range ctx.Request.Header.All() {
 		if !notPassedOn[string(name)] {
@@ -58,7 +59,7 @@ func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte
 		s.fail(ctx, replication.ErrNotPrimary)
 		return true
 	}
-	request := s.passedOn(ctx)
+	request := s.passedOn(ctx, wire.HeaderPassedOn)
 	request.Body, request.ContentType = body, string(ctx.Request.Header.ContentType())
 	request.AnswerField = func(name, value []byte) {
 		switch string(name) {
@@ -118,7 +119,7 @@ func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) b
 	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		return false
 	}
-	request := s.passedOn(ctx)
+	request := s.passedOn(ctx, wire.HeaderPassedOn)
 	request.Idempotent = true
 	for _, other := range s.node.OthersOf(r.Volume()) {
 		var fields []client.Field

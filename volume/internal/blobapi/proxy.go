@@ -13,10 +13,14 @@ import (
 	"weed/storage"
 )
 
+// headerProxied marks the request of a proxy, so that two proxies with stale locations do not ask each other. It replaces
+// wire.HeaderPassedOn, which needs a connection that proves the secret.
+const headerProxied = "Weed-Proxied"
+
 // proxy serves a read from a server that holds the volume. The body is streamed.
 func (s *Handler) proxy(ctx *fasthttp.RequestCtx, id blob.FileID) {
 	var fields []client.Field
-	request := s.passedOn(ctx)
+	request := s.passedOn(ctx, headerProxied)
 	request.Host, request.AnswerField = s.cfg.URL, func(name, value []byte) {
 		if !notAnswered[string(name)] {
 			fields = append(fields, client.Field{Name: string(name), Value: string(value)})
@@ -25,7 +29,7 @@ func (s *Handler) proxy(ctx *fasthttp.RequestCtx, id blob.FileID) {
 	// Only the wait for the headers has a deadline, because the reader may be slow.
 	fetch, cancel := context.WithCancel(context.Background())
 	deadline := time.AfterFunc(passTimeout, cancel)
-	status, body, err := s.cfg.Proxy.Proxy(fetch, id.String(), &request)
+	status, body, err := s.cfg.Proxy.Proxy(fetch, id.String(), &request, s.node.Guard.ClosedToReaders())
 	deadline.Stop()
 	if err != nil {
 		cancel()

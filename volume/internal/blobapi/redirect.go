@@ -73,7 +73,7 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, fid blob.FileID) {
 		s.fail(ctx, err)
 		return
 	}
-	if s.cfg.Proxy != nil && len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) == 0 { // two proxies with stale locations must not ask each other
+	if s.cfg.Proxy != nil && len(ctx.Request.Header.Peek(headerProxied))+len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) == 0 {
 		s.proxy(ctx, fid)
 		return
 	}
