@@ -26,7 +26,7 @@ func TestTTLOfZeroMeansNoExpiry(t *testing.T) {
 func TestMoveChangesNoTTL(t *testing.T) {
 	x := start(t)
 	x.want(201, "PUT", "/dir/draft?ttl=1h", "text")
-	for _, query := range []string{"/dir/draft&ttl=1d", "/dir/draft&ttl=0", "/dir/draft&ttl=3x", "/dir&ttl=0"} {
+	for _, query := range []string{"/dir/draft&ttl=1d", "/dir/draft&ttl=0", "/dir/draft&ttl=3x", "/dir&ttl=0", "/dir/draft&replication=001", "/dir/draft&overwrite=false"} {
 		x.want(400, "POST", "/moved?mv.from="+query, "")
 	}
 	x.want(204, "POST", "/moved?mv.from=/dir/draft&ttl=60m", "")
@@ -42,6 +42,22 @@ func TestFormForADirectoryWithoutItsSlash(t *testing.T) {
 	}
 	x.want(412, "POST", "/dir", body, "Content-Type", kind, "If-None-Match", "*")
 	x.want(409, "PUT", "/dir", "no form")
+}
+
+func TestS3FormIsNotStored(t *testing.T) {
+	x := start(t)
+	upload := func(field, content string) string {
+		return "--b\r\nContent-Disposition: form-data; name=\"" + field + "\"\r\n\r\n00\r\n" +
+			"--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.txt\"\r\n\r\n" + content + "\r\n--b--\r\n"
+	}
+	const kind = "multipart/form-data; boundary=b"
+	for _, content := range []string{"small", strings.Repeat("large", 20000)} {
+		if got := x.want(400, "POST", "/photos", upload("x-amz-signature", content), "Content-Type", kind).body; !strings.Contains(got, "port 8333") {
+			t.Error(got)
+		}
+	}
+	x.want(404, "GET", "/photos", "")
+	x.want(201, "POST", "/photos", upload("signature", `name="x-amz-signature"`), "Content-Type", kind)
 }
 
 func TestLinkDoesNotShowAnAttachment(t *testing.T) {

@@ -116,7 +116,7 @@ func (a writeRoutes) openSmallForm(r *call, body io.Reader) (*content, error) {
 		release()
 		return nil, err
 	}
-	if part.More {
+	if part.More || mayBeS3Form(buf[:n]) {
 		whole := bytes.NewReader(bytes.Clone(buf[:n]))
 		release()
 		return openForm(whole, r.header("Content-Type"))
@@ -157,6 +157,8 @@ func openForm(body io.Reader, kind string) (*content, error) {
 			return nil, upload.ErrNoPart
 		case err != nil:
 			return nil, err
+		case isS3Field(p.FormName()):
+			return nil, errS3Form
 		}
 		c, err := partContent(p, forms)
 		if err != nil || c.name != "" {

@@ -19,6 +19,9 @@ import (
 
 // put stores an object, or creates a directory.
 func (c *bucketCall) put() error {
+	if c.query.Has("cp.from") {
+		return fmt.Errorf("%w: cp.from copies only files. Upload the content, or copy an object at the S3 gateway", errNoMeaning)
+	}
 	for name := range c.query {
 		if !slices.Contains([]string{"mode", "ts", "pretty", "fsync"}, name) {
 			return fmt.Errorf("%w: leave the parameter %.40s out", errNoMeaning, name)

@@ -34,7 +34,7 @@ import (
 var (
 	errDigest    = errors.New("Content-MD5 does not match the content: send it again")
 	errCoding    = errors.New("Content-Encoding is not known: send the content plain or with gzip")
-	errNoName    = errors.New("the path ends in a slash and the body names no file: name it in the path or the form")
+	errNoName    = errors.New("the path is a directory and the body names no file: name it in the path or the form")
 	errManyFiles = errors.New("the form has several files: post it to a directory, whose path ends in a slash")
 	errListing   = errors.New("directories are not listed here")
 	errNoMaster  = errors.New("this is a filer, not a master: name the masters instead")
@@ -178,6 +178,10 @@ func (a *Server) fail(r *call, err error) {
 		r.wanted = true
 		r.http.Response.Reset()
 		r.http.Response.Header.SetNoDefaultContentType(true)
+		return
+	}
+	if errors.Is(err, errS3Form) {
+		a.refuseS3(r)
 		return
 	}
 	row := ErrorTable.Find(err)

@@ -30,7 +30,10 @@ func fromTo(text string, path store.Path, dir bool) (from, to store.Path, err er
 func (a writeRoutes) move(r *call, path store.Path, dir bool, text string) {
 	from, to, err := fromTo(text, path, dir)
 	if err == nil {
-		err = a.checkKeepsTTL(r, from)
+		err = a.checkKeeps(r, from)
+	}
+	if err == nil && r.query.Get("overwrite") != "" && !isTrue(r.query.Get("overwrite")) {
+		err = fmt.Errorf("%w overwrite: a move replaces its target, unless the request has the header If-None-Match: *", tree.ErrParameter)
 	}
 	if err == nil {
 		err = a.Files.Rename(r.ctx, from, to, conditionOf(r))
@@ -42,8 +45,13 @@ func (a writeRoutes) move(r *call, path store.Path, dir bool, text string) {
 	r.status(http.StatusNoContent)
 }
 
-// checkKeepsTTL refuses a move that asks for another time to live. A move keeps the chunks, and those expire with their volumes.
-func (a writeRoutes) checkKeepsTTL(r *call, from store.Path) error {
+// checkKeeps refuses a move that asks for a change of the file. A move keeps the chunks, whose volumes decide their copies and their time to live.
+func (a writeRoutes) checkKeeps(r *call, from store.Path) error {
+	for _, name := range []string{"collection", "replication", "mode"} {
+		if r.query.Get(name) != "" {
+			return fmt.Errorf("%w %s: a move changes only the name. Copy the file with cp.from and this parameter, and delete the source", tree.ErrParameter, name)
+		}
+	}
 	text := r.query.Get("ttl")
 	if text == "" {
 		return nil

@@ -2,8 +2,10 @@ package httpapi
 
 import (
 	"bytes"
+	"errors"
 	"net"
 	"net/http"
+	"strings"
 )
 
 // isForGateway reports whether a request has an S3 signature. A filer would store the upload as a plain file, with the signatures of its chunks.
@@ -12,6 +14,16 @@ func isForGateway(r *call) bool {
 	return bytes.HasPrefix(login, []byte("AWS4-")) || bytes.HasPrefix(login, []byte("AWS ")) ||
 		r.query.Has("X-Amz-Signature") || r.query.Has("AWSAccessKeyId") && r.query.Has("Signature")
 }
+
+// errS3Form says that a form has the fields of an S3 upload.
+var errS3Form = errors.New("the form is signed for S3")
+
+func isS3Field(name string) bool {
+	return strings.EqualFold(name, "X-Amz-Signature") || name == "AWSAccessKeyId"
+}
+
+// mayBeS3Form is a quick test of a whole form. Both kinds of S3 form have a field whose name ends in "signature".
+func mayBeS3Form(body []byte) bool { return bytes.Contains(body, []byte(`ignature"`)) }
 
 // refuseS3 responds in the form of S3, because S3 clients show no other kind of message.
 func (a *Server) refuseS3(r *call) {

@@ -22,7 +22,7 @@ func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write, overwrite bo
 	defer t.chunks.Hold(e.Chunks).Release()
 	free := func(old *Entry, err error) error {
 		if err == nil && !overwrite {
-			return ErrExists
+			return fmt.Errorf("%w, or add overwrite=true", ErrExists)
 		}
 		return q.Condition.CheckTarget(old, err)
 	}

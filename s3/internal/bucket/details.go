@@ -2,6 +2,7 @@ package bucket
 
 import (
 	"net/http"
+	"strings"
 
 	"weed/filer/objects"
 	"weed/internal/bucket/effect"
@@ -35,8 +36,8 @@ func detailsOf(c *call.Request, o *objects.Object, version string) *xmlbody.Deta
 	if o.Encryption.Mode == sse.Customer || !may(effect.GetObject) { // HeadObject needs the customer's key
 		return d
 	}
-	if kind := o.Headers["Content-Type"]; kind != "" {
-		d.Headers["content-type"] = kind
+	for name, value := range o.Headers {
+		d.Headers[strings.ToLower(name)] = value
 	}
 	for name, value := range o.Metadata {
 		d.Headers[http.CanonicalHeaderKey(arg.MetaPrefix+name)] = value
