@@ -36,6 +36,7 @@ const (
 type cluster struct {
 	t      testing.TB
 	policy storage.SyncPolicy
+	lease  time.Duration
 
 	mu      sync.Mutex // guards the rest
 	config  replication.Config
@@ -58,12 +59,12 @@ type server struct {
 }
 
 func newCluster(t testing.TB, members ...replication.Server) *cluster {
-	return newClusterThatSyncs(t, storage.SyncAlways, members...)
+	return newClusterThatSyncs(t, storage.SyncAlways, lease, members...)
 }
 
-func newClusterThatSyncs(t testing.TB, policy storage.SyncPolicy, members ...replication.Server) *cluster {
+func newClusterThatSyncs(t testing.TB, policy storage.SyncPolicy, lease time.Duration, members ...replication.Server) *cluster {
 	c := &cluster{
-		t: t, policy: policy, servers: map[replication.Server]*server{}, conns: map[[2]replication.Server][]net.Conn{},
+		t: t, policy: policy, lease: lease, servers: map[replication.Server]*server{}, conns: map[[2]replication.Server][]net.Conn{},
 		apart:  map[[2]replication.Server]bool{},
 		config: replication.Config{Epoch: 1, Primary: members[0], Members: members, Copies: len(members)},
 	}
@@ -99,7 +100,7 @@ func (c *cluster) start(name replication.Server, disk *vfs.Mem, first *replicati
 		Self: name, Source: s, Handler: s, MinBackoff: time.Millisecond, MaxBackoff: 20 * time.Millisecond,
 		Dial: func(_ context.Context, to string) (net.Conn, error) { return c.dial(name, replication.Server(to)) },
 	})
-	s.set = NewSet(store, Config{Self: name, Links: s.links, Masters: c, Lease: lease, GiveUp: 6 * lease})
+	s.set = NewSet(store, Config{Self: name, Links: s.links, Masters: c, Lease: c.lease, GiveUp: 6 * c.lease})
 	if err := s.set.Rejoin(); err != nil {
 		c.t.Fatal(err)
 	}

@@ -163,7 +163,7 @@ func TestAllDieAndComeBack(t *testing.T) {
 // takes several shipments.
 func TestDurablePutIsSyncedEverywhere(t *testing.T) {
 	t.Parallel()
-	c := newClusterThatSyncs(t, storage.SyncNever, "a", "b", "c")
+	c := newClusterThatSyncs(t, storage.SyncNever, time.Minute, "a", "b", "c") // no copy is left out for being slow
 	c.settled("a", "b", "c")
 	for i, data := range [][]byte{[]byte("durable"), bytes.Repeat([]byte("long "), 1<<20)} {
 		key := blob.Key(2*i + 1)

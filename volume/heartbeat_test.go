@@ -112,17 +112,17 @@ func TestHeartbeatsAreResentInFull(t *testing.T) {
 	}
 	// After one that failed, and may have been taken in or not, the same leader hears what has changed, not everything.
 	_, at = master.await(t, at+1, func(b wire.Heartbeat) bool { return b.Since > 0 })
-	n.put(fid, "0123456789")
 	failed := uint64(0)
 	master.mu.Lock()
 	master.reply = func(b wire.Heartbeat) (wire.HeartbeatReply, int) {
-		if failed == 0 && len(b.Volumes) > 0 {
+		if failed == 0 && volumesOf(b)[3].FileCount == 1 {
 			failed = b.Sequence
 			return wire.HeartbeatReply{}, 500
 		}
 		return wire.HeartbeatReply{}, 200
 	}
 	master.mu.Unlock()
+	n.put(fid, "0123456789")
 	_, at = master.await(t, at+1, func(b wire.Heartbeat) bool { return volumesOf(b)[3].FileCount == 1 })
 	next, at := master.await(t, at+1, anyBeat)
 	again, _ := master.await(t, at+1, anyBeat)
