@@ -68,9 +68,8 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 	}
 	var helpErr error // of -h, for which cobra knows no failure
 	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) { helpErr = cli.WriteHelp(cmd.OutOrStdout(), cmd, false) })
-	var notes bytes.Buffer // about flags of SeaweedFS; they wait until the format of the log is known
-	root.SetErr(&notes)
-	command, args, err := cli.Normalise(root, args)
+	var notes bytes.Buffer // about flags of SeaweedFS and MinIO; they wait until the format of the log is known
+	command, args, err := normalise(root, args, &notes)
 	root.SetErr(stderr)
 	given := new(settings.Settings)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
@@ -112,7 +111,7 @@ func writeLine(stderr io.Writer, level slog.Level, text string) {
 	if cli.LogsJSON() {
 		cli.NewLogger().Log(context.Background(), level, text)
 	} else {
-		fmt.Fprintln(stderr, text)
+		fmt.Fprintln(stderr, cli.Priority(level)+text)
 	}
 }
 

@@ -38,7 +38,8 @@ func localServers(proc string) (targets []healthTarget, err error) {
 			continue // a container, seen from its host
 		}
 		environment, _ := os.ReadFile(filepath.Join(process, "environ")) // empty for a process of another user
-		if bytes.Contains(environment, []byte("\x00"+child.Variable+"=")) {
+		// The children of release 0.5.0 have no title.
+		if _, isChild := child.WithoutTitle(args[1:]); isChild || bytes.Contains(environment, []byte("\x00"+child.Variable+"=")) {
 			continue // its parent has the same flags
 		}
 		ports, err := portsOf(args[1:], settings.Process{Environment: strings.Split(string(environment), "\x00"), Dir: filepath.Join(process, "cwd"), Foreign: true})
@@ -61,6 +62,11 @@ func localServers(proc string) (targets []healthTarget, err error) {
 func portsOf(args []string, p settings.Process) (targets []healthTarget, err error) {
 	root := newRoot()
 	root.SetErr(io.Discard)
+	if line, err := translateMinIO(root, args, p); err != nil {
+		return nil, err
+	} else if line != nil {
+		args = line.Args
+	}
 	command, args, err := cli.Normalise(root, args)
 	if err != nil || !cli.IsServerCommand(command.Name()) {
 		return nil, nil

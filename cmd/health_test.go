@@ -56,6 +56,8 @@ func TestLocalServers(t *testing.T) {
 		{"weed -v=1 volume -ip=volume1 --port=81 -log_dir=/x", "own", "volume at volume1:81; "},
 		{"weed filer -ip=filer -ip.bind=:: -s3", "own", "filer at [::]:8888; s3 at [::]:8333; "},
 		{"weed volume -configFile=weed.toml", "own", "volume at 127.0.0.7:82; "},
+		{"weed server /data --console-address :9001", "own", "master at 0.0.0.0:9001; s3 at 0.0.0.0:9000; volume at 0.0.0.0:8080; "},
+		{"weed [master] server -disks=/a,/b,/c", "own", ""},
 		{"weed master", "other", ""},
 		{"weed shell -master=localhost:9333", "own", ""},
 		{"/sbin/docker-init -- weed master", "own", ""},

@@ -1,12 +1,14 @@
 package cmd
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/test/freeport"
 	"weed/internal/test/testfiles"
 )
 
@@ -49,6 +51,8 @@ func TestCommandLines(t *testing.T) {
 func TestBadValues(t *testing.T) {
 	t.Chdir(t.TempDir()) // where a server that starts nevertheless would put its data
 	testfiles.Write(t, "file", nil)
+	// A store may run on this machine. The errors would then name its ports too.
+	port, ports := fmt.Sprint(" -port=", freeport.Port(t)), fmt.Sprint(" -master.port=", freeport.Port(t), " -volume.port=", freeport.Port(t))
 	for _, c := range []struct{ line, want string }{
 		{"master -port=0", "weed master: -port: 0 is not a port: give 1 to 65535"},
 		{"master -port=x", "weed master: -port: \"x\" is not a whole number"},
@@ -73,11 +77,11 @@ func TestBadValues(t *testing.T) {
 		{"master -whiteList=10.0.0.0/99", "weed master: -whiteList: \"10.0.0.0/99\" is neither"},
 		{"volume -port 70000", "weed volume: -port: 70000 is not a port"},
 		{"volume -dir=", "weed volume: -dir: a directory is needed"},
-		{"volume -dir=a,file", "weed volume: -dir: file is a file, not a directory\n"},
-		{"volume -dir=file/a", "weed volume: -dir: file/a can't be created: file is a file, not a directory\n"},
-		{"master -mdir=file", "weed master: -mdir: file is a file, not a directory\n"},
-		{"filer -dir=file", "weed filer: -dir: file is a file, not a directory\n"},
-		{"server -dir=file", "weed server: -dir: file is a file, not a directory\n"},
+		{"volume -dir=a,file" + port, "weed volume: -dir: file is a file, not a directory\n"},
+		{"volume -dir=file/a" + port, "weed volume: -dir: file/a can't be created: file is a file, not a directory\n"},
+		{"master -mdir=file" + port, "weed master: -mdir: file is a file, not a directory\n"},
+		{"filer -dir=file" + port, "weed filer: -dir: file is a file, not a directory\n"},
+		{"server -dir=file" + ports, "weed server: -dir: file is a file, not a directory\n"},
 		{"server -filer -master.mdir=file -filer.dir=file/b", "weed server: -filer.dir: file/b can't be created: file is a file, not a directory; -master.mdir: file is"},
 		{"server -dir=", "weed server: -dir: a directory is needed\n"},
 		{"volume -dir=a,b,./a", "weed volume: -dir: \"./a\" is in the list twice"},
@@ -95,7 +99,9 @@ func TestBadValues(t *testing.T) {
 		{"volume -fsync=sometimes", "weed volume: -fsync: malformed fsync policy \"sometimes\""},
 		{"volume -index=btree", "weed volume: -index: \"btree\" is not a kind of index: memory is the only one"},
 		{"volume -fileSizeLimitMB=4096", "weed volume: -fileSizeLimitMB: 4096 is not a size in MB from 1 to 2047"},
-		{"volume -fileSizeLimitMB=512", "weed volume: -concurrentUploadLimitMB: 256 MB can't hold one file of -fileSizeLimitMB, 512 MB"},
+		{"volume -fileSizeLimitMB=512 -concurrentUploadLimitMB=256", "weed volume: -concurrentUploadLimitMB: 256 MB can't hold one file of -fileSizeLimitMB, 512 MB"},
+		{"volume -minFreeSpace=10Gigs", "weed volume: -minFreeSpace: \"10Gigs\" is neither a percentage nor a size"},
+		{"server -s3 -s3.allowedOrigins=app", "weed server: -s3.allowedOrigins: \"app\" is not an origin"},
 		{"volume -minFreeSpacePercent=100", "weed volume: -minFreeSpacePercent: 100 is not a percentage"},
 		{"volume -minFreeSpacePercent=few", "weed volume: -minFreeSpacePercent: \"few\" is not a number"},
 		{"volume -scrubMBps=5 -scrubDays=7", "weed volume: -scrubDays: -scrubMBps sets a fixed rate"},
@@ -139,7 +145,8 @@ func TestBadValues(t *testing.T) {
 			"weed server: a filer has one store: give one of -filer.redis.server and -filer.cassandra.server"},
 		{"server -master.port=0 -volume.max=x", "weed server: -master.port: 0 is not a port: give 1 to 65535; -volume.max: \"x\" is not"},
 		{"server -master.defaultReplication=abc", "weed server: -master.defaultReplication: malformed replication"},
-		{"server -volume.fileSizeLimitMB=300", "weed server: -volume.concurrentUploadLimitMB: 256 MB can't hold one file of -volume.fileSizeLimitMB, 300 MB"},
+		{"server -volume.fileSizeLimitMB=300 -volume.concurrentUploadLimitMB=256",
+			"weed server: -volume.concurrentUploadLimitMB: 256 MB can't hold one file of -volume.fileSizeLimitMB, 300 MB"},
 	} {
 		code, stdout, stderr := execute(t, c.line)
 		if code != exitFailure || stdout != "" || !strings.HasPrefix(stderr, c.want) || strings.Count(stderr, "\n") != 1 {

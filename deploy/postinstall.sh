@@ -20,11 +20,19 @@ if [ ! -d /run/systemd/system ]; then
 	exit 0
 fi
 systemctl daemon-reload
-if [ -n "$before" ]; then
-	systemctl try-restart 'weed@*.service'
+# A server that does not start must not leave the package half installed.
+failed() { echo "A server has not started: journalctl -e -u '$1' says why." >&2; }
+if [ -f /var/lib/weed-units ]; then
+	while read -r verb unit; do systemctl "$verb" "$unit" || failed "$unit"; done </var/lib/weed-units
+	rm /var/lib/weed-units
 	exit 0
 fi
-systemctl enable --now weed@server.service
+if [ -n "$before" ]; then
+	systemctl try-restart 'weed@*.service' || failed 'weed@*'
+	[ -n "$(systemctl list-units --no-legend 'weed@*.service')" ] || echo "No store runs. To start one: systemctl enable --now weed@server"
+	exit 0
+fi
+systemctl enable --now weed@server.service || { failed weed@server && exit 0; }
 cat <<'TEXT'
 A store runs: console http://127.0.0.1:9333, files http://127.0.0.1:8888, S3 http://127.0.0.1:8333.
 The key for S3 clients: sudo cat /var/lib/weed/s3.first-key. Flags of the store: /etc/weed/server.conf.

@@ -187,7 +187,7 @@ func (j *joiner) form(peers, founders []string) error {
 	if err := j.store.raft.BootstrapCluster(configurationOf(peers)).Error(); err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}
-	j.logger.Info("raft: cluster formed", "members", peers)
+	j.logger.Debug("raft: cluster formed", "members", peers)
 	err := j.enter(o)
 	if err == nil && len(peers) == 1 {
 		j.store.timer.look()

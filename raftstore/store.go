@@ -255,11 +255,15 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 
 // followLeadership announces every change of leader or role.
 func (s *Store) followLeadership(ctx context.Context, observations <-chan raft.Observation) {
-	last := ""
+	last, hadLeader := "", false
 	for {
 		if leader, _ := s.Leader(); leader != last {
-			s.logger.Info("raft: leader changed", "leader", leader, "self", s.cfg.ID)
-			last = leader
+			level := slog.LevelInfo
+			if !hadLeader && leader != s.cfg.ID { // at a start, the leader's own line is enough
+				level = slog.LevelDebug
+			}
+			s.logger.Log(ctx, level, "raft: leader changed", "leader", leader, "self", s.cfg.ID)
+			last, hadLeader = leader, true
 		}
 		s.announce()
 		select {

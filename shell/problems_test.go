@@ -20,14 +20,14 @@ func TestDeadDiskIsThreeLines(t *testing.T) {
 	style := spelling.Style{EverydayFlags: "-master=a:1"}
 	for details, want := range map[bool]string{
 		false: `ERROR: The disk of /d2 on a:2 has failed.
-  Unmount it with umount -l, and mount an empty disk at the same path.
+  Mount it again, after umount -l. If that fails, mount an empty disk at the same path.
   Command: weed disk replace /d2 -master=a:1
 
 For the details: weed status -details -master=a:1
 `,
 		true: `ERROR: The disk of /d2 on a:2 has failed.
-  Unmount it with umount -l, and mount an empty disk at the same path. Reason: input/output error.
-  It is used again by itself when it works.
+  Mount it again, after umount -l. If that fails, mount an empty disk at the same path. Reason:
+  input/output error. It is used again by itself when it works.
   Effect: 11 volumes lack a copy or a shard.
   Command: weed disk replace /d2 -master=a:1
 `} {

@@ -4,12 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
-	"regexp"
 	"strconv"
 	"strings"
 
 	"weed/internal/ops/gateway"
+	"weed/internal/text/amount"
 	"weed/s3/xmlbody"
 )
 
@@ -133,27 +132,9 @@ func (c *s3Quota) Flags(f *Flags) {
 	f.String(&c.objects, "objects", "number", "The limit for objects, versions and unfinished uploads.", nil)
 }
 
-var sizeText = regexp.MustCompile(`^(\d+(?:\.\d+)?) ?(?:([KMGTP])(I)?)?B?$`)
-
-// parseSize reads bytes. KB is 1,000 bytes, and KiB is 1,024.
-func parseSize(text string) (bytes uint64, ok bool) {
-	m := sizeText.FindStringSubmatch(strings.ToUpper(text))
-	if m == nil {
-		return 0, false
-	}
-	n, err := strconv.ParseFloat(m[1], 64)
-	if base := 1000.0; m[2] != "" {
-		if m[3] != "" {
-			base = 1024
-		}
-		n *= math.Pow(base, float64(strings.Index("KMGTP", m[2])+1))
-	}
-	return uint64(math.Ceil(n)), err == nil && n < 1<<62
-}
-
 func (c *s3Quota) Check(args []string) (err error) {
 	var ok bool
-	if c.wanted.Bytes, ok = parseSize(c.size); c.size != "" && !ok {
+	if c.wanted.Bytes, ok = amount.ParseBytes(c.size); c.size != "" && !ok {
 		return usageErrorf("-size: %q is not a size: give one like 500MB or 1.5TiB", c.size)
 	}
 	if c.wanted.Objects, err = strconv.ParseUint(c.objects, 10, 62); c.objects != "" && err != nil {

@@ -147,6 +147,9 @@ func (s *Shell) parse(line string) ([]call, error) {
 		}
 		name := words[0].text
 		spec := s.find(name)
+		if instead := foreignCommands[name]; spec == nil && instead != "" {
+			return nil, usageErrorf("%s is a command of SeaweedFS: %s", name, instead)
+		}
 		if spec == nil {
 			return nil, unknown("command", "", name, s.names(), s.nearest)
 		}

@@ -45,6 +45,8 @@ type Config struct {
 	// MinFreePercent is the free share of a disk, 0 to below 100, under which a Store makes no volume there, and
 	// CheckSpace lets those that are there take no puts. What is kept so is room for compactions.
 	MinFreePercent float64
+	// MinFreeBytes is the same as a size. The larger of the two applies.
+	MinFreeBytes uint64
 	// ReserveForCompaction keeps volumes small in relation to their disk, and keeps more than MinFreePercent free where
 	// the compaction of the largest volume needs it.
 	ReserveForCompaction bool

@@ -52,7 +52,7 @@ func (h *holdings) add(v *Volume) {
 
 // reserve returns how much of a disk is kept free of blobs.
 func (s *Store) reserve(u vfs.Usage, h holdings) uint64 {
-	reserve := uint64(math.Ceil(s.cfg.MinFreePercent * float64(u.TotalBytes) / 100))
+	reserve := max(uint64(math.Ceil(s.cfg.MinFreePercent*float64(u.TotalBytes)/100)), s.cfg.MinFreeBytes)
 	if copyBytes := max(min(h.largest, s.mostCovered(u)), h.owed); copyBytes > 0 {
 		// The vacuum of a coded volume deletes a shard, and builds its successor later. New blobs may take the space in between, and the
 		// successor then takes from the reserve. A shard has at most half of a volume, and the rest must still hold the next copy.

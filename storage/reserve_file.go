@@ -66,7 +66,7 @@ func (f reservedFile) WriteBack(offset, length int64) error {
 
 // refillReserveFiles takes only space that blobs could take, so never the space that a compaction counts on.
 func (s *Store) refillReserveFiles() {
-	if s.cfg.MinFreePercent == 0 && !s.cfg.ReserveForCompaction {
+	if s.cfg.MinFreePercent == 0 && s.cfg.MinFreeBytes == 0 && !s.cfg.ReserveForCompaction {
 		return // the operator wants no reserve
 	}
 	for i, d := range s.measure() {

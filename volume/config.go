@@ -36,6 +36,7 @@ type Config struct {
 	FileSizeLimitBytes  int64         // 256 MiB
 	UploadBudgetBytes   int64         // memory of uploads in flight; 256 MiB
 	MinFreePercent      float64       // below it, that disk takes no puts and no new volumes; 0 turns the check off
+	MinFreeBytes        uint64        // the same as a size; the larger of the two applies
 	ReserveForVacuum    bool          // see storage.Config.ReserveForCompaction
 	ReadRedirect        bool          // send reads of volumes that are not here to a holder
 	ReadProxy           bool          // with ReadRedirect: fetch such blobs for the reader, instead of redirecting the reader

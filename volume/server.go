@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -174,7 +175,11 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	}
 	defer s.disks.Load().Close()
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
-	s.cfg.Logger.Info("volume server listens", "address", ln.Addr().String(), "volumes", len(s.node.Store.Volumes()))
+	level := slog.LevelInfo
+	if s.cfg.Disk { // the master logs the server of each disk when it joins
+		level = slog.LevelDebug
+	}
+	s.cfg.Logger.Log(ctx, level, "volume server listens", "address", ln.Addr().String(), "volumes", len(s.node.Store.Volumes()))
 
 	server := httpx.New(httpx.Config{
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
@@ -239,7 +244,7 @@ func (s *Server) openDisks(name string) (err error) {
 	manager := disks.New(disks.Config{
 		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout, SharedDevice: cfg.SharedDevice,
 		Inherited: []string{lifeName, heartbeat.ClusterName},
-		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: cfg.Now, MinFreePercent: cfg.MinFreePercent,
+		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: cfg.Now, MinFreePercent: cfg.MinFreePercent, MinFreeBytes: cfg.MinFreeBytes,
 			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network, Disk: cfg.Disk},
 	}, s.node)
 	store, err := manager.Open()

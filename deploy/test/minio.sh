@@ -10,8 +10,8 @@ mapfile -t check < <(ask .healthcheck.test | health_command)
 ip address add 192.0.2.1/32 dev lo # a published port leads to the container's address, not to its loopback
 at=192.0.2.1:$(ask '.ports[0] | split(":")[-1]') key=$(ask '.environment | "\(.MINIO_ROOT_USER):\(.MINIO_ROOT_PASSWORD)"')
 
-# shellcheck disable=SC2046 # Docker splits it at spaces as well
-start s3 "$(jq -r '.config.Entrypoint[]' "$2")" $(ask .command)
+mapfile -t words < <(ask .command | xargs printf '%s\n') # Compose reads quotes as a shell does
+start s3 "$(jq -r '.config.Entrypoint[]' "$2")" "${words[@]}"
 await health s3 "${check[@]}"
 # A service that waits for the health check does not try twice.
 http -o /dev/null "$at/minio/health/live"

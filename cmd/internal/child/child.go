@@ -1,6 +1,6 @@
 // Package child runs parts of this program in processes of their own, so that a disk which crashes or blocks one part leaves the others alone.
 //
-// A child gets the command line and the environment of its parent, and a text that says which part it is. It ends with its parent.
+// A child gets a title, the command line and the environment of its parent, and a text that says which part it is. It ends with its parent.
 // The parent can pass it a listening socket, and connections that the parent has accepted.
 package child
 
@@ -11,6 +11,8 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -37,8 +39,16 @@ type Process struct {
 	err      error // set before done is closed
 }
 
-// Start starts a child. It takes over listener, which may be nil.
-func Start(part string, listener *net.TCPListener) (_ *Process, err error) {
+// WithoutTitle returns the arguments of a process without the title that Start has put before them, and whether there was one.
+func WithoutTitle(args []string) (rest []string, isChild bool) {
+	if len(args) > 1 && strings.HasPrefix(args[0], "[") && strings.HasSuffix(args[0], "]") {
+		return args[1:], true
+	}
+	return args, false
+}
+
+// Start starts a child, which lists of processes show with a title. It takes over listener, which may be nil.
+func Start(title, part string, listener *net.TCPListener) (_ *Process, err error) {
 	p := &Process{listener: listener, done: make(chan struct{})}
 	defer func() {
 		if err != nil {
@@ -56,7 +66,8 @@ func Start(part string, listener *net.TCPListener) (_ *Process, err error) {
 		return nil, err
 	}
 	defer theirs.Close() //nolint:errcheck // it is a duplicate of a socket
-	p.command = &exec.Cmd{Path: program, Args: os.Args, Env: append(os.Environ(), Variable+"="+part), Stdout: os.Stdout, Stderr: os.Stderr,
+	p.command = &exec.Cmd{Path: program, Args: slices.Insert(slices.Clone(os.Args), 1, "["+title+"]"),
+		Env: append(os.Environ(), Variable+"="+part), Stdout: os.Stdout, Stderr: os.Stderr,
 		ExtraFiles: []*os.File{theirs}}
 	if listener != nil {
 		socket, err := listener.File()

@@ -29,6 +29,11 @@ func Attach() (*Parent, error) {
 	return p, nil
 }
 
+// SetName gives this process the short name that top shows. Linux would call it "exe", and keeps 15 bytes.
+func SetName(name string) {
+	_ = os.WriteFile("/proc/self/comm", []byte(name), 0) // other systems have no such file
+}
+
 func (p *Parent) receive() {
 	control := make([]byte, syscall.CmsgSpace(4))
 	for {

@@ -149,6 +149,9 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	if line := spelling.Of(name); line != "" {
 		return UsageErrorf("unknown command %q; outside the shell it is %q", name, line)
 	}
+	if instead := foreignCommands[name]; instead != "" && !parent.HasParent() {
+		return UsageErrorf("%q is a command of SeaweedFS. Here, %s", name, instead)
+	}
 	names := CommandNames(parent)
 	if near := suggest.Nearest(name, names); near != "" {
 		return UsageErrorf("unknown command %q; did you mean %q?", name, near)

@@ -94,20 +94,22 @@ func checkLogDir(dir string) error {
 // Lines carry the file and line of the slog call, which is also what -vmodule and -log_backtrace_at go by.
 // With -logFormat=json glog only decides which lines are written. Call it after StartLogging.
 func NewLogger() *slog.Logger {
-	h := &glogHandler{byModule: flag.Lookup("vmodule").Value.String() != ""}
-	if LogsJSON() {
-		h.attrs = newJSONHandler()
+	h := &glogHandler{byModule: flag.Lookup("vmodule").Value.String() != "", line: new(lineBuffer), isJSON: LogsJSON()}
+	h.toJournal = logsToJournal() && flag.Lookup("logtostderr").Value.String() == "true"
+	if h.isJSON {
+		h.attrs = newJSONHandler(&h.line.Buffer)
 	} else {
-		h.line = new(lineBuffer)
 		h.attrs = slog.NewTextHandler(&h.line.Buffer, nil)
 	}
 	return slog.New(h)
 }
 
 type glogHandler struct {
-	line     *lineBuffer  // shared by all handlers derived from one; nil for JSON
-	attrs    slog.Handler // writes to line, or JSON to stderr
-	byModule bool         // whether -vmodule is in use
+	line      *lineBuffer  // shared by all handlers derived from one
+	attrs     slog.Handler // writes to line
+	byModule  bool         // whether -vmodule is in use
+	isJSON    bool
+	toJournal bool // text goes to systemd's journal, which needs a priority in place of glog's prefix
 }
 
 type lineBuffer struct {
@@ -132,12 +134,14 @@ func (h *glogHandler) Enabled(_ context.Context, level slog.Level) bool {
 
 // Handle implements slog.Handler.
 func (h *glogHandler) Handle(ctx context.Context, record slog.Record) error {
-	if h.line == nil {
-		return h.attrs.Handle(ctx, record)
+	if h.isJSON {
+		return h.writeJSON(ctx, record)
 	}
 	text, err := h.format(ctx, record)
 	depth := depthOf(record.PC)
 	switch {
+	case h.toJournal:
+		_, _ = os.Stderr.WriteString(Priority(record.Level) + text + "\n") // there is nowhere to report a failure
 	case record.Level >= slog.LevelError:
 		glog.ErrorDepth(depth, text)
 	case record.Level >= slog.LevelWarn:
@@ -161,12 +165,16 @@ func (h *glogHandler) format(ctx context.Context, record slog.Record) (string, e
 
 // WithAttrs implements slog.Handler.
 func (h *glogHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return &glogHandler{line: h.line, attrs: h.attrs.WithAttrs(attrs), byModule: h.byModule}
+	derived := *h
+	derived.attrs = h.attrs.WithAttrs(attrs)
+	return &derived
 }
 
 // WithGroup implements slog.Handler.
 func (h *glogHandler) WithGroup(name string) slog.Handler {
-	return &glogHandler{line: h.line, attrs: h.attrs.WithGroup(name), byModule: h.byModule}
+	derived := *h
+	derived.attrs = h.attrs.WithGroup(name)
+	return &derived
 }
 
 // depthOf returns how many frames above its caller the frame with return address pc is, 0 if it is not on

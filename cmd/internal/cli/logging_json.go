@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -52,8 +54,21 @@ func startJSON(flags *pflag.FlagSet) error {
 	return nil
 }
 
-func newJSONHandler() slog.Handler {
-	return slog.NewJSONHandler(termtext.NewWriter(os.Stderr), &slog.HandlerOptions{AddSource: true, ReplaceAttr: asInText})
+func newJSONHandler(line io.Writer) slog.Handler {
+	return slog.NewJSONHandler(termtext.NewWriter(line), &slog.HandlerOptions{AddSource: true, ReplaceAttr: asInText})
+}
+
+// writeJSON writes a line with one system call, because the processes of a store share their stderr.
+func (h *glogHandler) writeJSON(ctx context.Context, record slog.Record) error {
+	h.line.mu.Lock()
+	defer h.line.mu.Unlock()
+	h.line.Reset()
+	h.line.WriteString(Priority(record.Level))
+	if err := h.attrs.Handle(ctx, record); err != nil {
+		return err
+	}
+	_, err := h.line.WriteTo(os.Stderr)
+	return err
 }
 
 // asInText gives a value the form that it has in the text log. A file id or a duration can then be searched in both, and a value that

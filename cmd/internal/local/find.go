@@ -54,6 +54,9 @@ func users() []int {
 func find(ctx context.Context, uids []int) (Store, error) {
 	var stores []Store
 	advice := "start one with weed server, or run this command as the user of the server"
+	if unit := enabledUnit(unitsDir); unit != "" { // a second server, as another user, would only hide that this one has failed
+		advice = "the unit " + unit + " does not run: journalctl -e -u " + unit + " says why, and sudo systemctl start " + unit + " starts it"
+	}
 	for _, uid := range uids {
 		sockets, err := socketsOf(uid)
 		if errors.Is(err, fs.ErrPermission) {
@@ -87,6 +90,19 @@ func find(ctx context.Context, uids []int) (Store, error) {
 	}
 	slices.Sort(choices)
 	return Store{}, fmt.Errorf("%d stores run on this machine, so name one: %s", len(stores), strings.Join(choices, ", or "))
+}
+
+// unitsDir has a link for each enabled unit of systemd.
+const unitsDir = "/etc/systemd/system/multi-user.target.wants"
+
+// enabledUnit returns the package's unit that should run a master on this machine, or "".
+func enabledUnit(dir string) string {
+	for _, unit := range []string{"weed@server", "weed@master"} {
+		if _, err := os.Lstat(filepath.Join(dir, unit+".service")); err == nil {
+			return unit
+		}
+	}
+	return ""
 }
 
 // socketsOf lists the sockets of a user's servers in this network namespace.

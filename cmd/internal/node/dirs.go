@@ -55,6 +55,9 @@ func checkDirs(flags *pflag.FlagSet, skipped ...string) error {
 				roster.EmptyUnreadable(vfs.OS, path)
 			}
 			err := checkDir(path)
+			if err == nil && f.Name == "dir" {
+				err = checkNoMinIO(path)
+			}
 			if f.Name == "dir" && flags.Lookup("max") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {
 				continue // a volume server serves reads from it
 			}
@@ -115,11 +118,24 @@ func checkDir(path string) error {
 		err = fmt.Errorf("%s is a file, not a directory", at)
 	} else if err == nil {
 		if err = unix.Faccessat(unix.AT_FDCWD, at, unix.W_OK|unix.X_OK, unix.AT_EACCESS); err != nil {
-			err = fmt.Errorf("user %d can't write to %s: %w", os.Geteuid(), at, err)
+			err = fmt.Errorf("user %d can't write to %s: %w%s", os.Geteuid(), at, err, chownAdvice(path, err))
 		}
 	}
 	if err != nil && at != filepath.Clean(path) {
 		return fmt.Errorf("%s can't be created: %w", path, err)
 	}
 	return err
+}
+
+// chownAdvice returns the command that gives a directory to this process's user, or "" if the error has another cause. It names numbers,
+// because the host of a container does not know the container's users.
+func chownAdvice(path string, err error) string {
+	if !errors.Is(err, fs.ErrPermission) {
+		return ""
+	}
+	const onHost = " (for a container, on the host's directory)"
+	if _, missing := os.Stat(path); missing != nil {
+		return fmt.Sprintf(": run install -d -o %d -g %d %s%s", os.Geteuid(), os.Getegid(), cli.ForShell(path), onHost)
+	}
+	return fmt.Sprintf(": run chown -R %d:%d %s%s", os.Geteuid(), os.Getegid(), cli.ForShell(path), onHost)
 }

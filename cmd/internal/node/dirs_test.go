@@ -32,7 +32,7 @@ func TestCheckDir(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, path := range []string{dir, filepath.Join(dir, "a", "b")} {
-		if err := checkDir(path); err == nil || !strings.Contains(err.Error(), "can't write to "+dir+": permission denied") {
+		if err := checkDir(path); err == nil || !strings.Contains(err.Error(), "can't write to "+dir+": permission denied: run ") {
 			t.Errorf("%s: %v", path, err)
 		}
 	}

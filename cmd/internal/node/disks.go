@@ -237,7 +237,7 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	if err := errors.Join(p.checkCopies(), p.checkPorts(cmd.Flags(), seats)); err != nil {
 		return err
 	}
-	f.common.skipDirs = cli.SplitList(f.dirs)
+	f.common.skipDirs, f.common.notifiesLater = cli.SplitList(f.dirs), true
 	var volumes []volume.Config
 	for i := range paths {
 		volumes = append(volumes, p.volumeAt(i, seats))
@@ -248,6 +248,7 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 		} else if err != nil {
 			return err
 		}
+		notifyStarted(logger)
 		return p.runFirst(ctx, set, own, logger)
 	}, p.services(volumes...)...))
 }

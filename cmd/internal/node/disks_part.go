@@ -34,6 +34,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 	if err != nil {
 		return err
 	}
+	child.SetName("weed-" + me.Role() + " " + filepath.Base(p.pathAt(me.Ordinal)))
 	if err := diskset.Check(p.pathAt(me.Ordinal), me.Disk); err != nil {
 		return err
 	}

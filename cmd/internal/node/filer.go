@@ -108,6 +108,9 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 	)
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := common.chooseIP(cmd, masters); err != nil {
+			return err
+		}
 		n, nodeErr := common.parse("filer")
 		list, mastersErr := cli.ParseMasters(masters)
 		cfg, err := own.config(n, list)
@@ -144,6 +147,9 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 
 // runFiler opens the store and runs a filer, an S3 gateway or both on it, until ctx ends.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
+	if stores.group == nil && !stores.isExternal() {
+		warnOfSeaweedFS(stores.dir, logger)
+	}
 	s, alone, err := stores.open(ctx, logger)
 	if err != nil {
 		return err
@@ -161,7 +167,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	}
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
 	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")
-	g.cfg.Origins, g.cfg.Guard.Origins = g.cfg.Guard.Origins.List(), nil // a bucket's own rules come first
+	g.cfg.Origins, g.cfg.Guard.Origins = cmp.Or(g.origins, g.cfg.Guard.Origins).List(), nil // a bucket's own rules come first
 	keys, err := g.openKeys(!alone, out, logger)
 	if err != nil {
 		return errors.Join(err, s.Close())

@@ -37,6 +37,9 @@ type nodeFlags struct {
 	exposure     exposureFlags
 	wholeStore   bool // they are those of `weed server`
 
+	onlyFronts    bool // a lone store with a filer or a gateway, whose blobs only a holder of tokens can read
+	notifiesLater bool // serve leaves notifyStarted to the server, which has more checks
+
 	version  string   // of the program
 	skipDirs []string // directories on bad disks, without which the server starts
 	// memoryShare is the part of MemoryLimit that this process may use; 0 for all.
@@ -147,7 +150,8 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 	logger := cli.NewLogger()
 	RaiseFileLimit(logger, enoughFiles)
 	respectMemoryLimit(cmp.Or(common.memoryShare, MemoryLimit()), logger)
-	if cmd.Name() != "filer" { // no client is told where a filer is
+	// No client is told where a filer is, and the clients of a whole store's gateway or filer need no other address.
+	if cmd.Name() != "filer" && !common.onlyFronts {
 		ip, _ := cmd.Flags().GetString("ip") // every server has both
 		bind, _ := cmd.Flags().GetString("ip.bind")
 		warnUnreachable(logger, cli.PlainHost(ip), cli.PlainHost(bind), httpx.OwnAddresses())
@@ -158,12 +162,23 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 	}
 	return common.profiles.During(func() error {
 		logger.Info("weed "+cmd.Name()+" starts", "version", common.version)
+		if !common.notifiesLater {
+			notifyStarted(logger)
+		}
 		if err := errors.Join(run(cmd.Context(), logger), common.protected.close()); err != nil {
 			return withDirFlag(cmd.Flags(), err)
 		}
 		logger.Info("weed " + cmd.Name() + " has ended")
 		return nil
 	})
+}
+
+// notifyStarted ends the start of a systemd unit. It comes after the checks of this machine, and never waits for another machine: peers that
+// are started one after the other would wait for each other.
+func notifyStarted(logger *slog.Logger) {
+	if err := cli.NotifyStarted(); err != nil {
+		logger.Warn("systemd was not told that the server has started", "error", err)
+	}
 }
 
 // warnUnreachable warns of a server that listens for other machines, but tells them an address that leads each to

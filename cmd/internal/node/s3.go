@@ -22,6 +22,7 @@ import (
 
 	filerstore "weed/filer/store"
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/http/httpx"
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
@@ -38,6 +39,7 @@ type s3Flags struct {
 	on           bool
 	port         int
 	bind         string
+	origins      string
 	cert, key    string
 	domainName   string
 	config       string
@@ -52,6 +54,8 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	f.prefix = prefix
 	if prefix != "" { // `weed s3` is one, and has the address of nodeFlags
 		flags.BoolVar(&f.on, "s3", false, "Also run an S3 gateway, on -s3.port.")
+		flags.StringVar(&f.origins, prefix+"allowedOrigins", "", "A comma `list` of origins whose pages may use buckets without CORS rules, or * for all. "+
+			"It applies to the S3 port alone. The default is -allowedOrigins.")
 		flags.StringVar(&f.bind, prefix+"ip.bind", "", "The `address` on which the S3 gateway listens. The default is -ip.bind.")
 	}
 	flags.IntVar(&f.port, prefix+"port", 8333, "The `port` on which the S3 gateway listens.")
@@ -76,6 +80,7 @@ type gateway struct {
 	serves  bool
 	address string // that others are told
 	cfg     s3.Config
+	origins *httpx.Origins     // of its own flag, or nil
 	keys    *access.Identities // of the flags and the environment; there may be none
 	dir     string             // that the first key is kept in
 	// uploadTime is after how long an unfinished upload is removed to which no part has come.
@@ -122,6 +127,11 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 		g.cfg.Domains = append(g.cfg.Domains, strings.ToLower(name))
 	}
 	var err error
+	if f.origins != "" {
+		if g.origins, err = httpx.ParseOrigins(f.origins); err != nil {
+			errs = append(errs, fmt.Errorf("-%s%s", f.prefix, strings.TrimPrefix(err.Error(), "-")))
+		}
+	}
 	files, name := n.clientFiles(), "tls.cert"
 	if f.cert+f.key != "" {
 		files.cert, files.key, name = f.cert, f.key, f.prefix+"cert"
@@ -264,6 +274,9 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 	)
 	common.version = version
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := common.chooseIP(cmd, masters); err != nil {
+			return err
+		}
 		n, nodeErr := common.parse()
 		list, mastersErr := cli.ParseMasters(masters)
 		g, err := own.parse(n)

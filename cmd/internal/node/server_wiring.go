@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 
@@ -42,6 +43,7 @@ func (f *serverFlags) plan(cmd *cobra.Command, dirs string) (*serverPlan, error)
 	p.peers, errs[2] = f.peers.forMaster(cmd.Context(), p.node, &p.master)
 	p.volume, errs[3] = f.volumes.config(p.node, dirs, p.peers)
 	p.filer, errs[4] = f.filers.config(p.node, p.peers)
+	f.common.onlyFronts = f.hasFront() && f.common.readTokens && !f.peers.isSet()
 	if p.filer.DataCenter == "" && cmd.Flags().Changed("volume.dataCenter") {
 		p.filer.DataCenter = p.volume.DataCenter
 	}
@@ -108,16 +110,22 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 		p.filer.Local, p.filer.Near = volumeServer, s.volume.URL
 	}
 	g := p.gateway
+	var ready *welcome
 	if s.front != nil {
 		p.flags.warnOfUnused(p.command.Flags(), logger)
 		p.filer.MastersReplication = p.master.DefaultReplication.String()
 		g.alone, g.dir, g.secret, g.cfg.MaxConns = !p.flags.isFiler, s.front.dir, s.front.secret, p.filer.MaxConns
 		defer p.beFindable(&p.master, p.localStore(g.dir), logger)()
+		ready = newWelcome(p.node, &p.master, &s.front.volume, p.filer.Bind, g, g.dir)
 		if shell.IsTerminal() && !cli.LogsJSON() {
-			g.welcome = newWelcome(p.node, &p.master, &s.front.volume, p.filer.Bind, g, g.dir)
+			g.welcome = ready
 		}
 	}
-	return g.welcome.during(ctx, p.command.OutOrStdout(), func() error {
+	announce := func() { ready.log(logger) }
+	if g.welcome != nil {
+		announce = func() { fmt.Fprint(p.command.OutOrStdout(), ready.text()) }
+	}
+	return ready.during(ctx, announce, func() error {
 		return p.besideMaster(ctx, s.master, logger, func() error {
 			return p.withReports(ctx, p.peers, s.stateDisks, func() error {
 				return p.withMetadataReports(ctx, s.ownMetadata, func() error {

@@ -16,6 +16,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
 	"weed/internal/disk/vfs"
+	"weed/internal/text/amount"
 	"weed/storage"
 	"weed/takeover/view"
 	"weed/volume"
@@ -39,6 +40,7 @@ type volumeFlags struct {
 	fileSizeLimitMB         int
 	concurrentUploadLimitMB int
 	minFreePercent          float64
+	minFree                 string
 	readRedirect            bool
 	readMode                string
 	fixOrientation          bool
@@ -64,10 +66,11 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	flags.IntVar(&f.fileSizeLimitMB, prefix+"fileSizeLimitMB", 256, "Refuse blobs that are larger than this size in `MB`. A memory limit below 1 GiB lowers "+
 		"the default.")
 	flags.IntVar(&f.concurrentUploadLimitMB, prefix+"concurrentUploadLimitMB", 256, "The memory for uploads in flight, in `MB`. Further uploads wait, and are "+
-		"then refused. A memory limit below 1 GiB lowers the default.")
+		"then refused. A memory limit below 1 GiB lowers the default, and a larger -"+prefix+"fileSizeLimitMB raises it.")
 	flags.Float64Var(&f.minFreePercent, prefix+"minFreeSpacePercent", 1, "Refuse new files on a disk with less than this `percent` of free space, because "+
 		"compaction needs that space. 0 fills the disk. Without this flag, up to 10 percent stay free if the largest volume needs that, and a volume is "+
 		"full at a sixteenth of its disk.")
+	flags.StringVar(&f.minFree, prefix+"minFreeSpace", "", "Like -"+prefix+"minFreeSpacePercent, but the `amount` may also be a size, such as 10GiB.")
 	flags.BoolVar(&f.readRedirect, prefix+"read.redirect", true, "Redirect a read of a volume that is on another server. With false the client gets 404.")
 	flags.StringVar(&f.readMode, prefix+"readMode", "redirect", "The `mode` for a read of a volume that is on another server. redirect: the client gets 301. "+
 		"proxy: this server fetches the blob, as is needed behind a load balancer. local: the client gets 404.")
@@ -120,13 +123,16 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 	check(err)
 	cfg.UploadBudgetBytes, err = cli.Megabytes(f.prefix+"concurrentUploadLimitMB", f.concurrentUploadLimitMB, 1<<20)
 	check(err)
-	if f.concurrentUploadLimitMB < f.fileSizeLimitMB {
+	if !f.flags.Changed(f.prefix + "concurrentUploadLimitMB") {
+		cfg.UploadBudgetBytes = max(cfg.UploadBudgetBytes, cfg.FileSizeLimitBytes)
+	} else if f.concurrentUploadLimitMB < f.fileSizeLimitMB {
 		check(fmt.Errorf("-%[1]sconcurrentUploadLimitMB: %[2]d MB can't hold one file of -%[1]sfileSizeLimitMB, %[3]d MB",
 			f.prefix, f.concurrentUploadLimitMB, f.fileSizeLimitMB))
 	}
 	cfg.MinFreePercent, err = cli.Percent(f.prefix+"minFreeSpacePercent", f.minFreePercent)
 	check(err)
 	cfg.ReserveForVacuum = !f.flags.Changed(f.prefix + "minFreeSpacePercent")
+	check(f.parseMinFree(&cfg))
 	if f.scrubMBps != 0 {
 		cfg.ScrubBytesPerSecond, err = cli.Megabytes(f.prefix+"scrubMBps", f.scrubMBps, 1<<20)
 		check(err)
@@ -192,6 +198,29 @@ func ParseDirs(dirs, maxName, maxText string) ([]storage.Directory, error) {
 	return list, nil
 }
 
+// parseMinFree reads SeaweedFS's form of the reserve: a percentage, or a size. Of a list with a value for each directory, the largest applies to all.
+func (f *volumeFlags) parseMinFree(cfg *volume.Config) error {
+	name, percents := f.prefix+"minFreeSpace", 0
+	for _, text := range cli.SplitList(f.minFree) {
+		if share, err := strconv.ParseFloat(text, 64); err == nil && !(share > 100) { // NaN is no size either
+			if _, err := cli.Percent(name, share); err != nil {
+				return err
+			}
+			if percents++; percents == 1 {
+				cfg.MinFreePercent, cfg.ReserveForVacuum = 0, false // as with the other flag
+			}
+			cfg.MinFreePercent = max(cfg.MinFreePercent, share)
+			continue
+		}
+		bytes, ok := amount.ParseBytes(text)
+		if !ok {
+			return cli.BadValue(name, fmt.Errorf("%q is neither a percentage nor a size such as 10GiB", text))
+		}
+		cfg.MinFreeBytes = max(cfg.MinFreeBytes, bytes)
+	}
+	return nil
+}
+
 // Volume gives a command the flags of a volume server, and the code that runs it.
 func Volume(version string, command *cobra.Command) *cobra.Command {
 	var (
@@ -203,6 +232,9 @@ func Volume(version string, command *cobra.Command) *cobra.Command {
 	common.version = version
 	command.PreRun = func(*cobra.Command, []string) { own.fitMemory(MemoryLimit()) }
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := common.chooseIP(cmd, masterList); err != nil {
+			return err
+		}
 		n, nodeErr := common.parse("volume")
 		masters, mastersErr := cli.ParseMasters(masterList)
 		cfg, err := own.config(n, dirs, masters)

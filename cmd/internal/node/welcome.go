@@ -3,7 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
-	"io"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -21,7 +21,7 @@ import (
 	"weed/volume"
 )
 
-// A welcome is the few lines with which `weed server` ends its start in a terminal.
+// A welcome is the few lines with which `weed server` ends its start: in a terminal with advice, and otherwise as one line of the log.
 type welcome struct {
 	master, volume, filer, s3 endpoint // the last two may be off
 	trust                     *trust.Trust
@@ -62,8 +62,8 @@ func newWelcome(n node, m *master.Config, v *volume.Config, filerBind string, g 
 	return w
 }
 
-// during prints the lines as soon as the servers that run starts are ready.
-func (w *welcome) during(ctx context.Context, out io.Writer, run func() error) error {
+// during calls announce as soon as the servers that run starts are ready.
+func (w *welcome) during(ctx context.Context, announce func(), run func() error) error {
 	if w == nil {
 		return run()
 	}
@@ -73,7 +73,7 @@ func (w *welcome) during(ctx context.Context, out io.Writer, run func() error) e
 	defer cancel()
 	printing.Go(func() {
 		if w.await(ctx) {
-			fmt.Fprint(out, w.text())
+			announce()
 		}
 	})
 	return run()
@@ -99,6 +99,17 @@ func (w *welcome) await(ctx context.Context) bool {
 		}
 	}
 	return false
+}
+
+func (w *welcome) log(logger *slog.Logger) {
+	logger = logger.With("console", w.master.url()+"/ui/")
+	if w.s3.address != "" {
+		logger = logger.With("s3", w.s3.url())
+	}
+	if w.filer.address != "" {
+		logger = logger.With("files", w.filer.url())
+	}
+	logger.Info("weed is ready")
 }
 
 func (w *welcome) text() string {

@@ -59,10 +59,13 @@ func (j *job) stop(patience time.Duration) {
 // start starts what does not run, and restarts what runs on another disk than it should.
 func (c *children) start() {
 	for number, seat := range c.Disks.Seats {
-		if dir := c.Disks.SeatDir(seat); dir != "" {
-			c.keep(&c.seats[number], dir, Part{Ordinal: c.Disks.Ordinal(seat.Disk), Seat: &SeatPart{seat, number}})
-		} else {
-			c.reap(&c.seats[number])
+		switch j, dir, i := &c.seats[number], c.Disks.SeatDir(seat), c.Disks.Ordinal(seat.Disk); {
+		case dir != "":
+			c.keep(j, dir, Part{Ordinal: i, Seat: &SeatPart{seat, number}})
+		case i < 0 || c.Disks.HasLeft(i): // open files would keep the file system alive, and XFS can't be mounted again until it has ended
+			j.stop(evictTime)
+		default:
+			c.reap(j)
 		}
 	}
 	c.door.offer(c.doorSeats())
@@ -147,7 +150,7 @@ func (c *children) launch(me *Part) (*child.Process, error) {
 		}
 		port, _ = ln.(*net.TCPListener) // it always is one
 	}
-	return child.Start(string(text), port)
+	return child.Start(me.Role()+" "+c.Disks.Path(me.Ordinal), string(text), port)
 }
 
 // stop ends all children. The masters drain first, because what they have accepted still needs the volumes.

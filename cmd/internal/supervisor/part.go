@@ -7,6 +7,7 @@ import (
 
 	"weed/cmd/internal/child"
 	"weed/cmd/internal/diskset"
+	"weed/internal/wire"
 )
 
 // A Part is what one child runs: the volume server of a disk, or a seat.
@@ -18,6 +19,14 @@ type Part struct {
 	Disk         string
 	SharedDevice string    // that another disk also uses, or ""
 	Seat         *SeatPart // nil for a volume server
+}
+
+// Role returns the kind of server that a part is.
+func (p *Part) Role() string {
+	if p.Seat != nil {
+		return wire.RoleMaster
+	}
+	return wire.RoleVolume
 }
 
 // A SeatPart is a seat with its place among the seats of the machine.

@@ -114,7 +114,7 @@ var table = []row{
 		command: "weed disk drain {disk}"},
 	{kind: DiskBroken, weight: Error,
 		what:    "The disk of {dir} on {server} {state}.",
-		then:    "Unmount it with umount -l, and mount an empty disk at the same path.",
+		then:    "Mount it again, after umount -l. If that fails, mount an empty disk at the same path.",
 		details: []string{"Reason: {reason}.", "It is used again by itself when it works."},
 		command: "weed disk replace {disk}"},
 	{kind: DiskRemoved, weight: Error,

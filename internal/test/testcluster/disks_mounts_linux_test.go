@@ -17,6 +17,48 @@ import (
 	"weed/internal/test/loopdisk"
 )
 
+// TestDiskThatLeftIsReleased: no process keeps a file on a disk that has left its path. XFS could not be mounted again otherwise.
+func TestDiskThatLeftIsReleased(t *testing.T) {
+	t.Parallel()
+	if !loopdisk.InPrivateMounts(t) {
+		return
+	}
+	c := newDiskMachines(t, 1)
+	m, pulled := c.all[0], newLoopDisk(t)
+	mount := func() {
+		c.must(errors.Join(os.MkdirAll(m.disk(1), 0o755), syscall.Mount(pulled.Dir, m.disk(1), "", syscall.MS_BIND, "")))
+	}
+	mount()
+	t.Cleanup(func() { _ = syscall.Unmount(m.disk(1), syscall.MNT_DETACH) })
+	var disk syscall.Stat_t
+	c.must(syscall.Stat(pulled.Dir, &disk))
+	isHeld := func() bool {
+		open, _ := filepath.Glob("/proc/[0-9]*/fd/*")
+		return slices.ContainsFunc(open, func(path string) bool {
+			var file syscall.Stat_t
+			return syscall.Stat(path, &file) == nil && file.Dev == disk.Dev
+		})
+	}
+	c.start(m, 3, "-master.repairDelay=10m")
+	c.useOwnSecret(m.disk(1))
+	c.putObjects(m.s3, "/first")
+	c.awaitWhole(m.seats()...)
+	if !isHeld() {
+		t.Fatal("the store does not use the disk")
+	}
+
+	c.must(syscall.Unmount(m.disk(1), syscall.MNT_DETACH))
+	testcluster.WaitFor(t, "the disk is released", func() error {
+		if isHeld() {
+			return errors.New("a process has a file open on it")
+		}
+		return nil
+	})
+	c.wantObjects(m.s3, "/first")
+	mount()
+	c.awaitWhole(m.seats()...)
+}
+
 // TestDisksUnderOtherNames: at a boot, each disk is mounted where its neighbor was, and so gets another port. No data moves for that.
 func TestDisksUnderOtherNames(t *testing.T) {
 	t.Parallel()

@@ -312,7 +312,7 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 	h.judging.Do(func() { close(h.judgement) })
 	taken := h.report.Taken()
 	if !h.accepted.Swap(true) {
-		h.node.Log.Info("registered", "master", master, "volumes", len(taken))
+		h.node.Log.Debug("registered", "master", master, "volumes", len(taken)) // the master logs it, and an outage has its own lines
 	}
 	h.taken.Store(&taken)
 	h.mu.Lock()

@@ -1,0 +1,187 @@
+// Package minioform translates MinIO's command line, "server DIRECTORY...", and its variables into the flags of weed server.
+//
+// It refuses what it can't translate, and whatever asks for a protection that weed would not give. The same input gives the same flags
+// at every start of a store, and in each of its processes.
+package minioform
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/settings"
+)
+
+// A Line is a translated command line.
+type Line struct {
+	Args  []string
+	Key   [2]string // the root user and its password; empty if none is given
+	Notes []string  // for the operator
+}
+
+// form is a command line in MinIO's form, while it is translated.
+type form struct {
+	Line
+	process settings.Process
+	dirs    []string
+	options map[string]string // MinIO's flags
+	ours    []string          // weed's own flags, which pass unchanged
+}
+
+// options are MinIO's flags, and say whether they take a value.
+var options = map[string]bool{"address": true, "console-address": true, "certs-dir": true, "S": true, "config": true, "config-dir": true, "C": true,
+	"ftp": true, "quiet": false, "anonymous": false, "json": false, "compat": false, "no-compat": false}
+
+// Translate returns nil unless the arguments are in MinIO's form. takesValue says whether one of weed server's own flags needs a value.
+func Translate(args []string, p settings.Process, takesValue func(flag string) bool) (*Line, error) {
+	f := &form{process: p, options: map[string]string{}}
+	if len(args) > 0 && args[0] == "minio" { // the entry point of MinIO's image allows it
+		args = args[1:]
+	}
+	if !f.read(args, takesValue) {
+		return nil, nil
+	}
+	if len(f.dirs) == 0 {
+		f.dirs = strings.Fields(f.variable("MINIO_VOLUMES"))
+	}
+	f.Args = []string{"server"}
+	for _, step := range []func() error{f.checkOptions, f.placeData, f.listen, f.findCertificate, f.readVariables, f.readKey} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	f.Args = append(f.Args, f.ours...)
+	words := make([]string, len(f.Args))
+	for i, arg := range f.Args {
+		words[i] = cli.ForShell(arg)
+	}
+	f.Notes = slices.Insert(f.Notes, 0, "MinIO's command line means here: weed "+cli.HidePasswordsOf(f.ours, strings.Join(words, " ")))
+	return &f.Line, nil
+}
+
+// read sorts the arguments, and reports whether they are in MinIO's form.
+func (f *form) read(args []string, takesValue func(flag string) bool) bool {
+	isServer := false
+	for i := 0; i < len(args); i++ {
+		arg := args[i]
+		name, value, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
+		needsValue, isTheirs := options[name]
+		switch {
+		case !strings.HasPrefix(arg, "-") && !isServer:
+			if isServer = arg == "server"; !isServer {
+				return false
+			}
+		case !strings.HasPrefix(arg, "-"):
+			if hasValue || arg == "true" || arg == "false" || arg == "" { // a mistyped flag must not become a directory
+				return false
+			}
+			f.dirs = append(f.dirs, arg)
+		case name == "dir", name == "disks", name == "h", name == "help":
+			return false
+		case isTheirs:
+			if needsValue && !hasValue && i+1 < len(args) {
+				i, value = i+1, args[i+1]
+			}
+			f.options[name] = value
+		default:
+			if f.ours = append(f.ours, arg); !hasValue && takesValue(name) && i+1 < len(args) {
+				i, f.ours = i+1, append(f.ours, args[i+1])
+			}
+		}
+	}
+	return isServer && len(f.dirs)+len(f.options) > 0
+}
+
+func (f *form) add(flags ...string) { f.Args = append(f.Args, flags...) }
+
+func (f *form) note(format string, args ...any) {
+	f.Notes = append(f.Notes, fmt.Sprintf(format, args...))
+}
+
+func (f *form) variable(name string) string {
+	for _, line := range f.process.Environment {
+		if value, is := strings.CutPrefix(line, name+"="); is {
+			return value
+		}
+	}
+	return ""
+}
+
+// path returns where this process finds a path of the server's process.
+func (f *form) path(name string) string {
+	if f.process.Dir == "" || filepath.IsAbs(name) {
+		return name
+	}
+	return f.process.Dir + "/" + name
+}
+
+func (f *form) checkOptions() error {
+	for name, instead := range map[string]string{"ftp": "weed has no FTP server", "config": "give the directories and the addresses as arguments"} {
+		if _, given := f.options[name]; given {
+			return cli.UsageErrorf("--%s of MinIO is not supported: %s", name, instead)
+		}
+	}
+	if _, given := f.options["json"]; given {
+		f.add("-logFormat=json")
+	}
+	return nil
+}
+
+// listen opens S3 and the console where MinIO would. The other ports are closed by -readTokens, and share the console's address.
+func (f *form) listen() error {
+	host, port, err := f.address("address", "MINIO_ADDRESS", ":9000")
+	if err != nil {
+		return err
+	}
+	f.add("-s3", "-s3.port="+port, "-s3.ip.bind="+host)
+	host, port, err = f.address("console-address", "MINIO_CONSOLE_ADDRESS", net.JoinHostPort(host, "9333"))
+	if isOff(f.variable("MINIO_BROWSER")) {
+		host = "127.0.0.1"
+		f.note("with MINIO_BROWSER=off, only this machine reaches the console")
+	}
+	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+		f.add("-ip.bind=" + host)
+	} else {
+		f.add("-ip=" + host)
+	}
+	f.add("-master.port="+port, "-readTokens")
+	return err
+}
+
+func (f *form) address(option, variable, usual string) (host, port string, err error) {
+	text := cmp.Or(f.options[option], f.variable(variable), usual)
+	// Compose and systemd may leave the quotes of a shell's command line in the argument.
+	if host, port, err = net.SplitHostPort(strings.Trim(text, `"'`)); err != nil {
+		return "", "", cli.UsageErrorf("--%s: %q is not host:port or :port", option, text)
+	}
+	return cmp.Or(host, "0.0.0.0"), port, nil
+}
+
+// findCertificate turns TLS on if MinIO would. Compose files often mount the certificates at the default place of MinIO's image.
+func (f *form) findCertificate() error {
+	dirs := []string{filepath.Join(f.variable("HOME"), ".minio/certs"), "/root/.minio/certs"}
+	if config := cmp.Or(f.options["config-dir"], f.options["C"]); config != "" {
+		dirs = []string{filepath.Join(config, "certs")}
+	}
+	named := cmp.Or(f.options["certs-dir"], f.options["S"])
+	if named != "" {
+		dirs = []string{named}
+	}
+	for _, dir := range dirs {
+		cert := filepath.Join(dir, "public.crt")
+		// A named directory that can't be read may have a certificate, so the start has to fail.
+		if _, err := os.Stat(f.path(cert)); err == nil || named != "" && !os.IsNotExist(err) {
+			f.add("-tls.cert="+cert, "-tls.key="+filepath.Join(dir, "private.key"))
+			return nil
+		}
+	}
+	if named != "" {
+		f.note("%s has no public.crt, so the server runs without TLS", named)
+	}
+	return nil
+}

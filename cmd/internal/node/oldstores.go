@@ -1,0 +1,50 @@
+package node
+
+import (
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+
+	"weed/internal/disk/roster"
+	"weed/internal/disk/vfs"
+	"weed/internal/ops/seaweed"
+)
+
+// This file notices the data and the settings of another store, which a start would pass over in silence.
+
+// checkNoMinIO refuses to begin a store in MinIO's directory. The store would look healthy, and have none of the objects.
+func checkNoMinIO(dir string) error {
+	if _, err := os.Stat(filepath.Join(dir, ".minio.sys")); err != nil {
+		return nil //nolint:nilerr // it is not MinIO's
+	}
+	if found := roster.Look(vfs.OS, dir); found.Used || found.State {
+		return nil
+	}
+	return fmt.Errorf("%s holds the data of MinIO, which weed can't read in place. Start MinIO on it again, start weed on an empty directory, and copy with "+
+		"weed import -from=http://MINIO:9000. Then stop the writers, and repeat that with -finish: see docs/tasks/from-minio.md", dir)
+}
+
+// warnOfSeaweedFS reports the metadata and the settings of SeaweedFS's filer, when a filer or a gateway begins with an empty store in dir.
+func warnOfSeaweedFS(dir string, logger *slog.Logger) {
+	if _, err := os.Stat(filepath.Join(dir, "filer.db")); err == nil {
+		return
+	}
+	for _, near := range []string{dir, filepath.Dir(dir)} {
+		if path := filepath.Join(near, "filerldb2"); exists(path) {
+			logger.Warn("SeaweedFS's files and buckets are not served until you load them, before any client writes: see docs/migrate.md", "metadata", path)
+		}
+	}
+	for _, config := range seaweed.SecurityDirs() {
+		for _, name := range []string{"filer.toml", "notification.toml"} {
+			if path := filepath.Join(config, name); exists(path) {
+				logger.Warn("a file with SeaweedFS's settings is not used, and the metadata begins empty: see docs/migrate.md", "file", path)
+			}
+		}
+	}
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}
