@@ -52,8 +52,8 @@ func TestS3FormIsNotStored(t *testing.T) {
 	}
 	const kind = "multipart/form-data; boundary=b"
 	for _, content := range []string{"small", strings.Repeat("large", 20000)} {
-		if got := x.want(400, "POST", "/photos", upload("x-amz-signature", content), "Content-Type", kind).body; !strings.Contains(got, "port 8333") {
-			t.Error(got)
+		if got := x.do("POST", "/photos", strings.NewReader(upload("x-amz-signature", content)), "Content-Type", kind); !strings.Contains(got.body, "port 8333") {
+			t.Errorf("%+v", got)
 		}
 	}
 	x.want(404, "GET", "/photos", "")

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"

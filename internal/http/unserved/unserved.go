@@ -70,7 +70,6 @@ var Parameters = []Parameter{
 	param("op", BlobPut, is("append"), "a blob is stored as a whole. A filer appends to files"),
 	param("offset", BlobPut, otherThan("0"), "a blob is stored as a whole. A filer writes parts of files"),
 	param("ts", BlobDelete, otherThan("0"), "a blob is deleted now"),
-	param("readDeleted", BlobGet, is("true"), "a deleted blob is never served. Restore it from a backup"),
 	// SeaweedFS crops only if both of these are given, whatever crop_x1 and crop_y1 are.
 	param("crop_x2", BlobGet, otherThan("0"), noCrop),
 	param("crop_y2", BlobGet, otherThan("0"), noCrop),

@@ -146,8 +146,8 @@ func (s *foreignStore) seaweedRequests() []foreignRequest {
 	}, {
 		name: "read a blob", try: reading(s.blob(picture.String())),
 		obeyed:  append([]string{"dl=true -> attachment"}, resized...),
-		refused: []string{"readDeleted=true", "crop_x2=5", "crop_y2=5"},
-		ignored: []string{"collection=other", "proxied=true", "crop_x1=1", "crop_y1=1"},
+		refused: []string{"crop_x2=5", "crop_y2=5"},
+		ignored: []string{"collection=other", "readDeleted=true", "proxied=true", "crop_x1=1", "crop_y1=1"},
 	}, {
 		name: "delete a blob", untouched: "status 200",
 		try: func(q string, h ...string) (Answer, string) {
