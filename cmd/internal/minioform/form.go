@@ -58,9 +58,14 @@ func Translate(args []string, p settings.Process, takesValue func(flag string) b
 	f.Args = append(f.Args, f.ours...)
 	words := make([]string, len(f.Args))
 	for i, arg := range f.Args {
-		words[i] = cli.ForShell(arg)
+		arg = cli.HidePasswordsOf(f.ours, arg) // before quotes change its text
+		if name, value, hasValue := strings.Cut(arg, "="); hasValue {
+			words[i] = cli.ForShell(name) + "=" + cli.ForShell(value)
+		} else {
+			words[i] = cli.ForShell(arg)
+		}
 	}
-	f.Notes = slices.Insert(f.Notes, 0, "MinIO's command line means here: weed "+cli.HidePasswordsOf(f.ours, strings.Join(words, " ")))
+	f.Notes = slices.Insert(f.Notes, 0, "MinIO's command line means here: weed "+strings.Join(words, " "))
 	return &f.Line, nil
 }
 

@@ -65,7 +65,7 @@ func TestKeyIsFoundAndNotPrinted(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "password")
 	testfiles.Write(t, file, []byte("a-long-password\r\n"))
 	for _, variables := range []string{"MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD_FILE=" + file, "MINIO_ACCESS_KEY=app MINIO_SECRET_KEY=a-long-password"} {
-		line, err := translate("", "server /data", variables+" MINIO_UPDATE=a-long-password")
+		line, err := translate("", "server /data -filer.postgres=postgres://u:a-long's@db", variables+" MINIO_UPDATE=a-long-password")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weed/internal/test/loopdisk"
+	"weed/internal/test/testcluster"
 )
 
 // TestDiskThatLeftIsReleased: no process keeps a file on a disk that has left its path. XFS could not be mounted again otherwise.
