@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"weed/client"
@@ -86,7 +87,7 @@ func (s *Source) prepare(ctx context.Context, c *Cluster, missing []*repo.Volume
 
 const notEmptyAdvice = "a whole point needs an empty cluster. -bucket and -path restore a part, and -dir restores into a directory"
 
-// findVolumes returns the volumes that an interrupted restore has sent, and the others. It refuses a cluster with any other volume.
+// findVolumes returns the volumes that an interrupted restore has sent, and the others. It refuses a cluster with other data.
 func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing []*repo.Volume, _ error) {
 	records, err := c.Client.Records(ctx)
 	if err != nil {
@@ -106,6 +107,10 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 	}
 	for i := range volumes {
 		v, was := &volumes[i], saved[volumes[i].ID]
+		// When restored volumes are sealed, the masters create empty ones in advance.
+		if begun && v.ID > s.Point.Masters.LastVolumeID && !slices.ContainsFunc(v.Copies, func(c client.VolumeCopy) bool { return c.FileCount > 0 }) {
+			continue
+		}
 		same := begun && was != nil && was.Collection == v.Collection
 		if same && int64(v.Size()) < was.Length() {
 			if same, err = c.hasHeld(ctx, v, was.Length()); err != nil {

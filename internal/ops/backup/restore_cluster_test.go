@@ -3,6 +3,7 @@ package backup
 import (
 	"encoding/gob"
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -51,5 +52,26 @@ func TestRestoreWaitsForANewCluster(t *testing.T) {
 	}
 	if store, err := source.emptyStore(t.Context(), c); err != nil || store == nil {
 		t.Errorf("store %+v: %v", store, err)
+	}
+}
+
+func TestRestoreContinuesBesideVolumesThatWereCreatedInAdvance(t *testing.T) {
+	const raised = 10 + minSkippedVolumes
+	for files, continues := range []bool{true, false} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path == wire.PathRecords {
+				_ = json.NewEncoder(w).Encode(wire.Records{Cluster: "new", LastVolumeID: raised})
+				return
+			}
+			_, _ = fmt.Fprintf(w, `{"volumes":[{"id":%d,"copies":[{"fileCount":%d}]}]}`, raised, files)
+		}))
+		t.Cleanup(server.Close)
+		c, err := Connect(client.Config{Masters: []string{server.Listener.Addr().String()}})
+		check(t, err)
+		t.Cleanup(func() { _ = c.Close() })
+		source := Source{Point: &repo.Point{Masters: wire.Records{Cluster: "old", LastVolumeID: 10}}}
+		if _, _, err := source.findVolumes(t.Context(), c); (err == nil) != continues {
+			t.Errorf("with %d blobs: %v", files, err)
+		}
 	}
 }

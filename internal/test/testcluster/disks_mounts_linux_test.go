@@ -27,6 +27,10 @@ func TestDiskThatLeftIsReleased(t *testing.T) {
 	}
 	c := newDiskMachines(t, 1)
 	m, pulled := c.all[0], newLoopDisk(t)
+	for _, other := range []string{m.disk(2), m.disk(3)} {
+		c.must(errors.Join(os.MkdirAll(other, 0o755), syscall.Mount("tmpfs", other, "tmpfs", 0, "size=1g")))
+		t.Cleanup(func() { _ = syscall.Unmount(other, syscall.MNT_DETACH) })
+	}
 	mount := func() {
 		c.must(errors.Join(os.MkdirAll(m.disk(1), 0o755), syscall.Mount(pulled.Dir, m.disk(1), "", syscall.MS_BIND, "")))
 	}
