@@ -96,8 +96,9 @@ const usualFlags = "-s3 -s3.port=9000 -master.port=9001 -ip.bind=0.0.0.0 -readTo
 
 func (f *form) refuseCluster() error {
 	data := "-dir=/data"
-	if _, rest, _ := strings.Cut(f.dirs[0], "://"); strings.Contains(rest, "/") {
-		path := rest[strings.Index(rest, "/"):]
+	_, rest, _ := strings.Cut(f.dirs[0], "://")
+	if _, below, hasPath := strings.Cut(rest, "/"); hasPath {
+		path := "/" + below
 		if data = "-dir=" + path; diskset.HasRange(path) {
 			data = "-disks=" + cli.ForShell(path)
 		}

@@ -63,7 +63,7 @@ func TestRestoreContinuesBesideVolumesThatWereCreatedInAdvance(t *testing.T) {
 				_ = json.NewEncoder(w).Encode(wire.Records{Cluster: "new", LastVolumeID: raised})
 				return
 			}
-			_, _ = fmt.Fprintf(w, `{"volumes":[{"id":%d,"copies":[{"fileCount":%d}]}]}`, raised, files)
+			_, _ = fmt.Fprintf(w, `{"Volumes":{"DataCenters":{"d":{"r":{"a:1":[{"Id":%d,"FileCount":%d}]}}}}}`, raised, files)
 		}))
 		t.Cleanup(server.Close)
 		c, err := Connect(client.Config{Masters: []string{server.Listener.Addr().String()}})

@@ -4,11 +4,11 @@ package testcluster_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -38,28 +38,26 @@ func TestDiskThatLeftIsReleased(t *testing.T) {
 	t.Cleanup(func() { _ = syscall.Unmount(m.disk(1), syscall.MNT_DETACH) })
 	var disk syscall.Stat_t
 	c.must(syscall.Stat(pulled.Dir, &disk))
-	isHeld := func() bool {
+	isReleased := func() error {
 		open, _ := filepath.Glob("/proc/[0-9]*/fd/*")
-		return slices.ContainsFunc(open, func(path string) bool {
-			var file syscall.Stat_t
-			return syscall.Stat(path, &file) == nil && file.Dev == disk.Dev
-		})
+		for _, path := range open {
+			if file := (syscall.Stat_t{}); syscall.Stat(path, &file) == nil && file.Dev == disk.Dev {
+				name, _ := os.Readlink(path)
+				return fmt.Errorf("%s is %s", path, name)
+			}
+		}
+		return nil
 	}
 	c.start(m, 3, "-master.repairDelay=10m")
 	c.useOwnSecret(m.disk(1))
 	c.putObjects(m.s3, "/first")
 	c.awaitWhole(m.seats()...)
-	if !isHeld() {
+	if isReleased() == nil {
 		t.Fatal("the store does not use the disk")
 	}
 
 	c.must(syscall.Unmount(m.disk(1), syscall.MNT_DETACH))
-	testcluster.WaitFor(t, "the disk is released", func() error {
-		if isHeld() {
-			return errors.New("a process has a file open on it")
-		}
-		return nil
-	})
+	testcluster.WaitFor(t, "the disk is released", isReleased)
 	c.wantObjects(m.s3, "/first")
 	mount()
 	c.awaitWhole(m.seats()...)
