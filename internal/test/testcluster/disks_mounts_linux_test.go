@@ -41,7 +41,8 @@ func TestDiskThatLeftIsReleased(t *testing.T) {
 	isReleased := func() error {
 		open, _ := filepath.Glob("/proc/[0-9]*/fd/*")
 		for _, path := range open {
-			if file := (syscall.Stat_t{}); syscall.Stat(path, &file) == nil && file.Dev == disk.Dev {
+			isOwn := strings.HasPrefix(path, fmt.Sprintf("/proc/%d/", os.Getpid())) // the test keeps the loop disk open
+			if file := (syscall.Stat_t{}); !isOwn && syscall.Stat(path, &file) == nil && file.Dev == disk.Dev {
 				name, _ := os.Readlink(path)
 				return fmt.Errorf("%s is %s", path, name)
 			}
