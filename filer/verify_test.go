@@ -112,6 +112,31 @@ func TestVerifyGroups(t *testing.T) {
 	}
 }
 
+// A store of ten groups is not read ten times.
+func TestVerifyReadsALargeTreeAFewTimes(t *testing.T) {
+	x := start(t)
+	x.parts.Checker.KeysAtOnce = 30
+	for i := range 300 {
+		x.want(201, "PUT", fmt.Sprintf("/dir/%d?collection=c%d", i, i%4), "text")
+	}
+	x.plant("1,ff0000000001", time.Now().Add(-time.Hour))
+	lost, _ := blob.ParseFileID(x.entry("/dir/17").Chunks[0].FID)
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { delete(v.Blobs, lost) })
+	var walks atomic.Int64
+	x.store.mu.Lock()
+	x.store.onList = func(dir store.Path, opts store.ListOptions) {
+		if dir == "/dir" && opts.After == "" {
+			walks.Add(1)
+		}
+	}
+	x.store.mu.Unlock()
+	r, _ := x.verify("graceSeconds=60")
+	// The walks are for the sieve, for the keys that it leaves, and to confirm the leak.
+	if r.Failures > 0 || r.Leaks != 1 || r.Dangling != 1 || r.Files != 300 || r.Chunks != 300 || r.Blobs != 300 || walks.Load() != 3 {
+		t.Errorf("%d walks: %+v", walks.Load(), r)
+	}
+}
+
 // TestVerifyMoved moves a file, or a directory, behind the back of who reads the tree.
 func TestVerifyMoved(t *testing.T) {
 	direct := func(x *fixture, from, to store.Path) error {
@@ -327,7 +352,8 @@ func testVerifyBusy(t *testing.T, shared bool) {
 func (x *fixture) busy(ctx context.Context, w int, want map[string]string, ops *atomic.Int64) {
 	r := rand.New(rand.NewPCG(uint64(w), 1))
 	path := func() string { return fmt.Sprintf("/%c/w%d/%d", 'a'+r.IntN(3), w, r.IntN(6)) }
-	for n := 0; ctx.Err() == nil; n, _ = n+1, ops.Add(1) {
+	// The writes have an end, because each of them makes a run of the check longer, and that run would admit still more writes.
+	for n := 0; ctx.Err() == nil && n < 750; n, _ = n+1, ops.Add(1) {
 		p, content := path(), fmt.Sprint(w, " ", n, " ", strings.Repeat("x", r.IntN(4000)))
 		switch kind := r.IntN(6); {
 		case kind < 2:

@@ -34,13 +34,14 @@ func (n *needle) is(state uint8) bool { return n.state&state != 0 }
 // needleSet holds the needles of some volumes, or a part of them.
 type needleSet struct {
 	part, parts uint64
+	sieve       *sieve                     // its settled keys are left out
 	volumes     map[blob.VolumeID][]needle // each list is sorted by key
 }
 
 // holds reports whether a key belongs to the set's volumes and part, whether or not its needle exists.
 func (s *needleSet) holds(id blob.VolumeID, key blob.Key) bool {
 	_, ok := s.volumes[id]
-	return ok && uint64(key)%s.parts == s.part
+	return ok && uint64(key)%s.parts == s.part && !s.sieve.isSettled(id, key)
 }
 
 // find returns the needle of a key, nil if there is none.
@@ -123,11 +124,14 @@ func groupVolumes(volumes []client.Volume, limit int64) []group {
 // listVolume adds a volume's needles to the set.
 func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 	id := blob.VolumeID(volume.ID)
-	size := int64(0)
-	v.set.volumes[id] = make([]needle, 0, uint64(filesOf(volume))/v.set.parts+1)
+	var size, settled int64
+	v.set.volumes[id] = nil
+	if v.sieve == nil { // a sieve leaves few keys
+		v.set.volumes[id] = make([]needle, 0, uint64(filesOf(volume))/v.set.parts+1)
+	}
 	err := v.list(ctx, id, func() {
 		v.blobs.Add(-size)
-		v.set.volumes[id], size = v.set.volumes[id][:0], 0
+		v.set.volumes[id], size, settled = v.set.volumes[id][:0], 0, 0
 	}, func(fid blob.FileID, n *client.Needle) {
 		if v.set.part == 0 {
 			v.blobs.Add(1)
@@ -145,12 +149,17 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 				one.state |= old
 			}
 		}
-		v.set.volumes[id] = append(v.set.volumes[id], one)
+		if n.Lost || !v.sieve.isSettled(id, fid.Key) {
+			v.set.volumes[id] = append(v.set.volumes[id], one)
+		} else if one.is(ours) {
+			settled++
+		}
 	})
 	if err != nil || v.volumes[id].unreachable && !v.volumes[id].noCopy {
 		delete(v.set.volumes, id)
 		return err
 	}
+	v.result.Chunks += settled
 	sortNeedles(v.set.volumes[id])
 	// The shards may come back. As after any failure, nothing is fixed or moved aside.
 	if state := v.volumes[id]; !state.lacksShards && slices.ContainsFunc(v.set.volumes[id], func(n needle) bool { return n.is(lost) }) {

@@ -57,6 +57,7 @@ type Run struct {
 	pending    int       // number of unlisted chunks in suspects
 	first      bool
 	set        needleSet
+	sieve      *sieve // nil for a small store
 
 	phase                     atomic.Value // string
 	listed, of, blobs, looked atomic.Int64
@@ -119,7 +120,7 @@ func (v *Run) run(ctx context.Context) {
 	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
 }
 
-// look lists all volumes, group by group, and reads the tree once for each group.
+// look lists all volumes, group by group, and reads the tree once for each group. In a large store, a sieve first settles most keys.
 func (v *Run) look(ctx context.Context) error {
 	var err error
 	if v.marks, err = v.checker.Chunks.Marks(ctx); err != nil {
@@ -134,7 +135,15 @@ func (v *Run) look(ctx context.Context) error {
 		v.volumes[blob.VolumeID(volumes[i].ID)] = &volumeState{volume: &volumes[i]}
 	}
 	v.of.Store(int64(len(volumes)))
-	for i, g := range groupVolumes(volumes, cmp.Or(v.checker.KeysAtOnce, verifyKeys)) {
+	limit := cmp.Or(v.checker.KeysAtOnce, verifyKeys)
+	groups := groupVolumes(volumes, limit)
+	if len(groups) > 2 { // the sieve costs a pass of its own
+		if v.sieve, err = v.sift(ctx, volumes, limit); err != nil {
+			return err
+		}
+		groups = v.sieve.groups(volumes, limit)
+	}
+	for i, g := range groups {
 		v.first = i == 0
 		if err := v.lookAtGroup(ctx, g); err != nil {
 			return err
@@ -145,7 +154,7 @@ func (v *Run) look(ctx context.Context) error {
 
 func (v *Run) lookAtGroup(ctx context.Context, g group) error {
 	v.phase.Store("list")
-	v.set = needleSet{part: g.part, parts: g.parts, volumes: make(map[blob.VolumeID][]needle, len(g.volumes))}
+	v.set = needleSet{part: g.part, parts: g.parts, sieve: v.sieve, volumes: make(map[blob.VolumeID][]needle, len(g.volumes))}
 	for _, volume := range g.volumes {
 		if err := v.listVolume(ctx, volume); err != nil {
 			return err
