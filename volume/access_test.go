@@ -19,6 +19,7 @@ func TestEveryPageIsDecided(t *testing.T) {
 	}
 	defer s.node.Client.Close()
 	defer s.reporting.Close()
+	defer s.proxying.Close()
 	for path, p := range s.pages {
 		switch {
 		case p.Access == httpx.AccessUndecided:

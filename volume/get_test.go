@@ -304,6 +304,7 @@ func prepared(tb testing.TB, cfg Config, now func() time.Time) *Server {
 		}
 		_ = s.node.Client.Close()
 		_ = s.reporting.Close()
+		_ = s.proxying.Close()
 	})
 	return s
 }

@@ -215,6 +215,7 @@ func TestReplicationFollowsAServer(t *testing.T) {
 	}
 	defer s.node.Client.Close()
 	defer s.reporting.Close()
+	defer s.proxying.Close()
 	other := newFakeMaster(t)
 	s.node.Places.Store(&wire.Places{Addresses: map[string]string{"name:1": other.addr()}})
 	conn, err := s.node.Dial(t.Context(), string(replication.Server("name:1")))

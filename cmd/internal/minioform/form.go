@@ -169,7 +169,8 @@ func (f *form) address(option, variable, usual string) (host, port string, err e
 
 // findCertificate turns TLS on if MinIO would. Compose files often mount the certificates at the default place of MinIO's image.
 func (f *form) findCertificate() error {
-	dirs := []string{filepath.Join(f.variable("HOME"), ".minio/certs"), "/root/.minio/certs"}
+	const belowHome, homeInMinIOsImage = ".minio/certs", "/root"
+	dirs := []string{filepath.Join(f.variable("HOME"), belowHome), filepath.Join(homeInMinIOsImage, belowHome)}
 	if config := cmp.Or(f.options["config-dir"], f.options["C"]); config != "" {
 		dirs = []string{filepath.Join(config, "certs")}
 	}
