@@ -43,17 +43,19 @@ func (s *simStore) logs() (sizes []uint64) {
 func (s *simStore) restored() *simStore {
 	s.t.Helper()
 	twin := startSimStore(s.t, s.Losses(), s.limit, s.hardware()...)
-	sizes, id := s.logs(), blob.VolumeID(0)
+	// The masters create empty volumes meanwhile. The highest id comes first, so that theirs are above all restored ones, as after a real restore.
+	sizes, sent := s.logs(), 0
 	twin.run(func() {
-		if v, known := twin.Machine.Volume(id); id != 0 && (!known || !twin.finish(v)) || int(id) == len(sizes) {
+		next := blob.VolumeID(len(sizes) - sent)
+		if v, known := twin.Machine.Volume(next + 1); sent > 0 && (!known || !twin.finish(v)) || next == 0 {
 			return
 		}
-		if twin.receive(id+1, sizes[id]) {
-			id++
+		if twin.receive(next, sizes[sent]) {
+			sent++
 		}
 	})
-	if twin.wantWhole(); int(id) < len(sizes) {
-		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", id, len(sizes), twin)
+	if twin.wantWhole(); sent < len(sizes) {
+		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", sent, len(sizes), twin)
 	}
 	return twin
 }
