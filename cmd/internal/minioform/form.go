@@ -167,27 +167,21 @@ func (f *form) address(option, variable, usual string) (host, port string, err e
 	return cmp.Or(host, "0.0.0.0"), port, nil
 }
 
-// findCertificate turns TLS on if MinIO would. Compose files often mount the certificates at the default place of MinIO's image.
+// findCertificate turns TLS on if MinIO would. The default directory is in the user's home, and MinIO's image has another user than ours.
+// So the start always says when it has found no certificate.
 func (f *form) findCertificate() error {
-	const belowHome, homeInMinIOsImage = ".minio/certs", "/root"
-	dirs := []string{filepath.Join(f.variable("HOME"), belowHome), filepath.Join(homeInMinIOsImage, belowHome)}
+	dir := filepath.Join(f.variable("HOME"), ".minio/certs")
 	if config := cmp.Or(f.options["config-dir"], f.options["C"]); config != "" {
-		dirs = []string{filepath.Join(config, "certs")}
+		dir = filepath.Join(config, "certs")
 	}
 	named := cmp.Or(f.options["certs-dir"], f.options["S"])
-	if named != "" {
-		dirs = []string{named}
-	}
-	for _, dir := range dirs {
-		cert := filepath.Join(dir, "public.crt")
-		// A named directory that can't be read may have a certificate, so the start has to fail.
-		if _, err := os.Stat(f.path(cert)); err == nil || named != "" && !os.IsNotExist(err) {
-			f.add("-tls.cert="+cert, "-tls.key="+filepath.Join(dir, "private.key"))
-			return nil
-		}
-	}
-	if named != "" {
-		f.note("%s has no public.crt, so the server runs without TLS", named)
+	dir = cmp.Or(named, dir)
+	cert := filepath.Join(dir, "public.crt")
+	// A named directory that can't be read may have a certificate, so the start has to fail.
+	if _, err := os.Stat(f.path(cert)); err == nil || named != "" && !os.IsNotExist(err) {
+		f.add("-tls.cert="+cert, "-tls.key="+filepath.Join(dir, "private.key"))
+	} else {
+		f.note("%s has no public.crt, so MinIO's settings turn no TLS on. --certs-dir names another directory", dir)
 	}
 	return nil
 }

@@ -53,6 +53,13 @@ func TestTranslate(t *testing.T) {
 	}
 }
 
+func TestMissingCertificateIsReported(t *testing.T) {
+	line, err := translate("", "server /data", "")
+	if err != nil || !strings.Contains(strings.Join(line.Notes, "\n"), "/nowhere/.minio/certs has no public.crt") {
+		t.Errorf("%+v, %v", line, err)
+	}
+}
+
 func TestOurOwnLinesPass(t *testing.T) {
 	for _, line := range []string{"", "server", "server -dir /data", "server -filer true", "server -ip 10.0.0.1", "server dir=/data", "server /a -dir=/b", "upload server /a"} {
 		if got, err := translate("", line, "MINIO_VOLUMES=/data"); got != nil || err != nil {
