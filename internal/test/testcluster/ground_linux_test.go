@@ -3,23 +3,15 @@
 package testcluster_test
 
 import (
-	"syscall"
 	"testing"
 
-	"weed/internal/test/need"
 	"weed/internal/test/testcluster"
 )
 
 // newGround returns nodes in a network of their own, and a small disk.
 func newGround(t *testing.T) *ground {
 	t.Helper()
-	g := &ground{disk: t.TempDir()}
-	need.Root(t, "mount a small disk", syscall.Mount("tmpfs", g.disk, "tmpfs", 0, "size=256m"))
-	t.Cleanup(func() { // after the servers have ended
-		if err := syscall.Unmount(g.disk, 0); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
+	g := &ground{disk: smallDisk(t, "size=256m")}
 	network := testcluster.NewNetwork(t)
 	nodes := make(map[string]testcluster.Node)
 	g.place = func() testcluster.Place {

@@ -66,11 +66,8 @@ func smallDisk(t *testing.T, options string) string {
 	t.Helper()
 	disk := t.TempDir()
 	need.Root(t, "mount a small disk", syscall.Mount("tmpfs", disk, "tmpfs", 0, options))
-	t.Cleanup(func() { // after the servers have ended
-		if err := syscall.Unmount(disk, 0); err != nil {
-			t.Errorf("unmount: %v", err)
-		}
-	})
+	// The children of a killed server close their log before the kernel has released their other files.
+	t.Cleanup(func() { testcluster.WaitFor(t, "unmount", func() error { return syscall.Unmount(disk, 0) }) })
 	return disk
 }
 
