@@ -11,6 +11,10 @@ const PathDisks = "/disk/list"
 // PathStateDisk takes the state of a master's or a filer's directory: server -> leading master, POST DiskReport -> DiskOrder.
 const PathStateDisk = "/internal/statedisk"
 
+// PathDiskOrders gives a machine a command for one of its disks that is in service: machine -> leading master, POST DiskOrderRequest -> DiskOrder.
+// Machines of release 0.5.0 do not ask.
+const PathDiskOrders = "/internal/diskorders"
+
 // PathMachineMetrics has the metrics of all processes of `weed server -disks`: GET, by a master of that machine.
 const PathMachineMetrics = "/metrics/machine"
 
@@ -53,14 +57,21 @@ type Outgrown struct {
 	Flag        string `json:"flag"` // that puts the metadata on an SSD
 }
 
-// DiskOrder answers a DiskReport. The first process of a machine has no port for commands, so it gets them in this way.
+// DiskOrderRequest names the volume servers of a machine.
+type DiskOrderRequest struct {
+	Servers []string `json:"servers"`
+}
+
+// DiskOrder answers a DiskReport or a DiskOrderRequest. The first process of a machine has no port for commands, so it gets them in this way.
 type DiskOrder struct {
 	Command *DiskCommand `json:"command,omitempty"`
+	Server  string       `json:"server,omitempty"` // which of the servers of a DiskOrderRequest is meant
 }
 
 // DiskOutcome says how a DiskOrder has ended.
 type DiskOutcome struct {
 	Refusal string `json:"refusal,omitempty"`
+	Same    bool   `json:"same,omitempty"` // as in DiskAnswer
 }
 
 // DiskList has the disks of the servers that are up, and the addresses of the servers that are down.

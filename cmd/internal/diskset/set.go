@@ -231,6 +231,11 @@ func (s *Set) Refresh(ctx context.Context) {
 		s.Save(ctx)
 		return
 	}
+	s.Look(ctx)
+}
+
+// Look reads which disk is at each path now.
+func (s *Set) Look(ctx context.Context) {
 	s.survey()
 	s.take(s.match(s.found, func(int, absence) bool { return false }))
 	s.renewSetBack()

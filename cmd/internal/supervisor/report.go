@@ -35,7 +35,7 @@ func (r *reporter) report(ctx context.Context) {
 		}
 	}
 	for i, server := range r.Volumes {
-		if j := &r.children.volumes[i]; j.process != nil && !r.Disks.HasLeft(i) || j.pause == 0 && r.Disks.At(i) != "" { // a single crash is no fault of the disk
+		if r.isServed(i) {
 			continue
 		}
 		status := r.Disks.Status(i)
@@ -81,6 +81,12 @@ func (r *reporter) report(ctx context.Context) {
 		_, _ = r.client.ReportDisk(ctx, &wire.DiskReport{ServerDisk: working[i]}, time.Second) // the next round repeats it
 	}
 	r.reported = now
+}
+
+// isServed reports whether a volume server answers for the disk at the path with an ordinal. A single crash is no fault of the disk.
+func (r *reporter) isServed(i int) bool {
+	j := &r.children.volumes[i]
+	return j.process != nil && !r.Disks.HasLeft(i) || j.pause == 0 && r.Disks.At(i) != ""
 }
 
 // reportBeforeStop reports a disk that has just left, while its volume server still runs. Otherwise nobody would list the disk for a

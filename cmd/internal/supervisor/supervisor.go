@@ -20,6 +20,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 )
 
 const (
@@ -74,11 +75,21 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		passing.Go(func() { all.door.follow(ctx, m.client) })
 	}
 	seats, reports := &seating{machine: m, children: all}, &reporter{machine: m, children: all}
+	orders, masters := make(chan wire.DiskOrder), m.masters()
+	passing.Go(func() { fetchOrders(ctx, m.client, masters, cfg.Volumes, orders) })
 	for pause.For(ctx, roundTime) {
+		var order wire.DiskOrder
+		select {
+		case order = <-orders:
+			cfg.Disks.Look(ctx) // the disk's watch may not have noticed a swap yet
+		default:
+		}
 		cfg.Disks.Refresh(ctx)
 		seats.take(ctx, decide(seats.look(ctx)))
 		reports.reportBeforeStop(ctx)
-		all.start()
+		if all.start(); order.Command != nil {
+			reports.obey(ctx, order)
+		}
 		reports.report(ctx)
 	}
 	if entrance != nil {

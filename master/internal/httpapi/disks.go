@@ -7,15 +7,14 @@ import (
 	"net"
 	"path"
 	"slices"
-	"time"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
-	"weed/internal/task/pause"
 	"weed/internal/wire"
+	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/topology"
 )
@@ -38,11 +37,8 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &list)
 }
 
-// noticeTime is how long a machine with -disks may take to notice that a disk has left, and to stop its volume server.
-const noticeTime = 6 * time.Second
-
-// serveDiskCommand answers POST /disk/OP. The volume server knows its disks, so it decides. A machine with -disks decides for the disks that
-// have no volume server.
+// serveDiskCommand answers POST /disk/OP. A machine with -disks decides on each replacement, and on every command for a disk that has no
+// volume server. Otherwise the volume server decides.
 func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	server := h.api.serverParam(ctx, "server")
 	address := h.Term.AddressOf(server)
@@ -51,10 +47,14 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 		h.api.replacing.Lock()
 		defer h.api.replacing.Unlock()
 	}
-	if h.askMachine(ctx, address, command) {
-		return
-	}
 	record, known := h.Term.Machine.Server(server)
+	if named := param(ctx, "server"); h.Registry.StateDisks.IsOfMachine(named, command.Dir) || known && command.Op == wire.DiskReplace && h.hasOwnDisks(record.Machine) {
+		// A machine of release 0.5.0 takes no command for a disk that is in service.
+		if outcome, taken := h.Registry.StateDisks.Order(h.Term.Ctx, named, command); taken {
+			h.respondForMachine(ctx, address, command, outcome)
+			return
+		}
+	}
 	if !known {
 		h.api.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", address, node.ErrNotFound))
 		return
@@ -70,14 +70,6 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	var answer wire.DiskAnswer
 	var refused *client.StatusError
 	err := h.Term.Order(string(server), wire.PathDisk, command, &answer)
-	// The volume server of one disk never accepts another disk. If the disks were swapped just now, its machine is about to take over.
-	if err != nil && command.Op == wire.DiskReplace && record.Machine != "" {
-		for end := time.Now().Add(noticeTime); time.Now().Before(end) && pause.For(h.Term.Ctx, noticeTime/60); {
-			if h.askMachine(ctx, address, command) {
-				return
-			}
-		}
-	}
 	switch {
 	case err == nil:
 		if command.Op == wire.DiskReplace || command.Op == wire.DiskForget { // the copies will not come back
@@ -95,20 +87,37 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// askMachine has a machine with -disks carry out a command, and responds. It does nothing and returns false unless that machine reports the disk.
-func (h adminRoutes) askMachine(ctx *fasthttp.RequestCtx, address string, command wire.DiskCommand) (responded bool) {
-	outcome, ours := h.Registry.StateDisks.Order(h.Term.Ctx, param(ctx, "server"), command)
+// hasOwnDisks reports whether a machine was started with -disks. A server with -dir may name its machine too, but its master does not.
+func (h adminRoutes) hasOwnDisks(machine string) bool {
+	return machine != "" && slices.ContainsFunc(h.api.leadership.Members(), func(m leadership.MemberReport) bool { return m.Machine == machine })
+}
+
+func (h adminRoutes) respondForMachine(ctx *fasthttp.RequestCtx, address string, command wire.DiskCommand, outcome wire.DiskOutcome) {
 	switch {
-	case !ours:
 	case outcome.Refusal == "": // it has replaced the disk, or given it up
 		h.Repair.RepairAll(h.Health.ReasonOf)
-		httpx.JSON(ctx, fasthttp.StatusOK, &wire.DiskAnswer{Done: true, Disk: wire.Disk{Dir: command.Dir}})
+		httpx.JSON(ctx, fasthttp.StatusOK, &wire.DiskAnswer{Done: true, Same: outcome.Same, Disk: wire.Disk{Dir: command.Dir}})
 	case h.Term.Ctx.Err() != nil: // the machine reports to the next leader, and the client asks there
 		h.api.fail(ctx, node.ErrNoLeader)
 	default:
 		httpx.Error(ctx, fasthttp.StatusConflict, address+": "+outcome.Refusal)
 	}
-	return ours
+}
+
+// serveDiskOrders answers wire.PathDiskOrders.
+func (h internalRoutes) serveDiskOrders(ctx *fasthttp.RequestCtx) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, 64<<10)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	var asked wire.DiskOrderRequest
+	if json.Unmarshal(body.Bytes, &asked) != nil {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "name the volume servers of the machine")
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Registry.StateDisks.Next(asked.Servers))
 }
 
 // serveStateDisk answers wire.PathStateDisk.

@@ -151,12 +151,13 @@ var leaderRoutes = map[string]leaderRoute{
 
 	wire.PathMetadataCopy: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveMetadataCopy), passing: asIs},
 
-	wire.PathStateDisk: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStateDisk), passing: asIs},
-	wire.PathSeatTurn:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveSeatTurn), passing: asIs},
-	wire.PathOverview:  {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
-	wire.PathFront:     {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
-	wire.PathFailures:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFailures), passing: asIs},
-	wire.PathFronts:    {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},
+	wire.PathStateDisk:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStateDisk), passing: asIs},
+	wire.PathDiskOrders: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveDiskOrders), passing: asIs},
+	wire.PathSeatTurn:   {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveSeatTurn), passing: asIs},
+	wire.PathOverview:   {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveOverview), passing: asIs},
+	wire.PathFront:      {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFront), passing: asIs},
+	wire.PathFailures:   {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveFailures), passing: asIs},
+	wire.PathFronts:     {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveFronts), passing: asIs},
 
 	wire.PathStores:      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveStores), passing: asIs},
 	wire.PathStoreForget: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveStoreForget)},

@@ -42,7 +42,7 @@ func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.Disk
 		return nil
 	}
 	if s.heard == nil {
-		s.heard, s.orders = map[[2]string]stateDisk{}, map[[2]string]*diskOrder{}
+		s.heard = map[[2]string]stateDisk{}
 	}
 	key := [2]string{r.Server, r.Dir}
 	delete(s.heard, key)
@@ -64,31 +64,75 @@ func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.Disk
 	return command
 }
 
-// Order has a machine carry out a command for a disk that it reports itself. ours is false for any other disk.
-func (s *StateDisks) Order(ctx context.Context, server string, command wire.DiskCommand) (outcome wire.DiskOutcome, ours bool) {
-	key, order := [2]string{server, path.Clean(command.Dir)}, &diskOrder{command.Op, &command, make(chan wire.DiskOutcome, 1)}
-	s.mu.Lock()
-	ours, busy := s.heard[key].Role == wire.RoleMachine, s.orders[key] != nil
-	if ours && !busy {
-		s.orders[key] = order
-	}
-	s.mu.Unlock()
-	if !ours || busy {
-		return wire.DiskOutcome{Refusal: "another command for this disk is running"}, ours
-	}
-	ctx, cancel := context.WithTimeout(ctx, wire.DiskOrderTime)
-	defer cancel()
-	select {
-	case outcome = <-order.outcome:
-		return outcome, true
-	case <-ctx.Done():
-	}
+// Next returns a command that waits for one of some servers, whatever the state of its disk is.
+func (s *StateDisks) Next(servers []string) (next wire.DiskOrder) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.orders[key] == order {
-		delete(s.orders, key)
+	for key, order := range s.orders {
+		if order.command != nil && slices.Contains(servers, key[0]) {
+			next, order.command = wire.DiskOrder{Server: key[0], Command: order.command}, nil
+			break
+		}
 	}
-	return wire.DiskOutcome{Refusal: "its machine has not responded in time: disk.list shows whether the command has taken effect"}, true
+	return next
+}
+
+// IsOfMachine reports whether a machine with -disks reports a disk itself.
+func (s *StateDisks) IsOfMachine(server, dir string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.heard[[2]string{server, path.Clean(dir)}].Role == wire.RoleMachine
+}
+
+// fetchTime is how long a command for a disk in service waits for its machine. A machine of release 0.5.0 gets the command only when it has
+// noticed that the disk has left, which may take that long.
+const fetchTime = 6 * time.Second
+
+// Order has a machine with -disks carry out a command. taken is false if the machine has neither reported the disk nor fetched the command.
+func (s *StateDisks) Order(ctx context.Context, server string, command wire.DiskCommand) (outcome wire.DiskOutcome, taken bool) {
+	key, order := [2]string{server, path.Clean(command.Dir)}, &diskOrder{command.Op, &command, make(chan wire.DiskOutcome, 1)}
+	if !s.enqueue(key, order) {
+		return wire.DiskOutcome{Refusal: "another command for this disk is running"}, true
+	}
+	defer s.withdraw(key, order, func() bool { return true })
+	ctx, cancel := context.WithTimeout(ctx, wire.DiskOrderTime)
+	defer cancel()
+	for unfetched := time.After(fetchTime); ; {
+		select {
+		case outcome = <-order.outcome:
+			return outcome, true
+		case <-unfetched:
+			if s.withdraw(key, order, func() bool { return order.command != nil && s.heard[key].Role != wire.RoleMachine }) {
+				return outcome, false
+			}
+		case <-ctx.Done():
+			return wire.DiskOutcome{Refusal: "its machine has not responded in time: disk.list shows whether the command has taken effect"}, true
+		}
+	}
+}
+
+func (s *StateDisks) enqueue(key [2]string, order *diskOrder) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.orders[key] != nil {
+		return false
+	}
+	if s.orders == nil {
+		s.orders = map[[2]string]*diskOrder{}
+	}
+	s.orders[key] = order
+	return true
+}
+
+// withdraw removes an order if a condition holds, which is asked with the mutex held.
+func (s *StateDisks) withdraw(key [2]string, order *diskOrder, condition func() bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.orders[key] != order || !condition() {
+		return false
+	}
+	delete(s.orders, key)
+	return true
 }
 
 // List returns the directories that were reported within three heartbeat intervals, sorted by server.

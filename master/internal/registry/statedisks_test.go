@@ -30,3 +30,28 @@ func TestDiskIsListedUntilItIsSettled(t *testing.T) {
 		})
 	}
 }
+
+func TestMachineFetchesACommandForADiskInService(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var disks StateDisks
+		replace := wire.DiskCommand{Op: wire.DiskReplace, Dir: "/d/"}
+		if _, taken := disks.Order(t.Context(), "a:1", replace); taken || disks.Next([]string{"a:1"}).Command != nil {
+			t.Error("a command that no machine has fetched is taken, or still waits")
+		}
+		go func() {
+			time.Sleep(time.Second)
+			if order := disks.Next([]string{"b:1"}); order.Command != nil {
+				t.Errorf("another machine gets %+v", order)
+			}
+			if order := disks.Next([]string{"a:2", "a:1"}); order.Server != "a:1" || *order.Command != replace {
+				t.Errorf("the machine gets %+v", order)
+			}
+			time.Sleep(2 * fetchTime)
+			about := wire.ServerDisk{Server: "a:1", Role: wire.RoleMachine, Disk: wire.Disk{Dir: "/d"}}
+			disks.Note(&wire.DiskReport{ServerDisk: about, Outcome: &wire.DiskOutcome{Same: true}}, time.Now())
+		}()
+		if outcome, taken := disks.Order(t.Context(), "a:1", replace); !taken || outcome != (wire.DiskOutcome{Same: true}) {
+			t.Errorf("the outcome is %+v, taken: %t", outcome, taken)
+		}
+	})
+}
