@@ -3,6 +3,7 @@ package node
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,10 +16,18 @@ import (
 // while its service runs.
 const masterNameTime = 30 * time.Second
 
+func isBeyondLoopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return !IsLoopback(host)
+}
+
 // chooseIP gives a server without -ip the address through which it reaches its masters, if it listens on all interfaces. Its default, 127.0.0.1,
 // would lead a master on another host to itself.
 func (f *nodeFlags) chooseIP(cmd *cobra.Command, masterList string) error {
-	masters, _ := cli.ParseMasters(masterList) // the caller reports a bad list
+	masters, _ := cli.ParseMasters(masterList)                                                        // the caller reports a bad list
+	if f.bind == "" && !cmd.Flags().Changed("ip") && slices.ContainsFunc(masters, isBeyondLoopback) { // SeaweedFS would listen on the host's address
+		cli.NewLogger().Warn("this server listens only on loopback, so no other host reaches it: add -ip.bind=0.0.0.0, or give -ip", "master", masterList)
+	}
 	if bind, err := netip.ParseAddr(cli.PlainHost(f.bind)); err != nil || !bind.IsUnspecified() || cmd.Flags().Changed("ip") || len(masters) == 0 {
 		return nil //nolint:nilerr // the server listens on one address
 	}
