@@ -26,6 +26,9 @@ type Config struct {
 	ACLs    bool         // new buckets have ACLs enabled, unless their creator says otherwise
 	Origins []string     // whose pages may use a bucket that has no CORS rules; * for all
 
+	// DropsSlash lets new buckets drop the leading slash of a key, once all servers know that setting.
+	DropsSlash bool
+
 	Website WebsiteConfig
 
 	IdleTimeout  time.Duration // how long a client may send nothing; 30 s

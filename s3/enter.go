@@ -2,6 +2,7 @@ package s3
 
 import (
 	"errors"
+	"strings"
 
 	"weed/filer/objects"
 	"weed/s3/access"
@@ -31,14 +32,16 @@ func (c *exchange) enter(op call.Operation) (err error) {
 		return err
 	}
 	c.counts, c.Ctx = c.server.metrics.ofBucket(c.Bucket), objects.Judged(c.Ctx, &c.In.Bucket, nil)
+	c.Key = c.In.KeyFor(c.Key)
 	return c.checkRights(op)
 }
 
 // mayRecall reports whether the request may be judged by settings that are up to a second old. The rights for the null version depend on
-// the state of versioning, and the deletion of a version may bypass a lock.
+// the state of versioning, and the deletion of a version may bypass a lock. For a key with a leading slash, the settings decide which
+// object is meant, and a second judgement could not change that key any more.
 func (c *exchange) mayRecall(op call.Operation) bool {
 	version := arg.VersionID(c.Params)
-	return op.Frequent && version != objects.NullVersion && (version == "" || c.Op != request.DeleteObject)
+	return op.Frequent && !strings.HasPrefix(c.Key, "/") && version != objects.NullVersion && (version == "" || c.Op != request.DeleteObject)
 }
 
 // enterSuccessor judges a frequent operation again, because another gateway has replaced the cached bucket.

@@ -93,6 +93,8 @@ var routes = map[request.Operation]route{
 	"DeleteBucketPolicy":      {"DELETE /bkt?policy", "DeleteBucketPolicy", "", adminsOnly, false},
 	"ExplainAccess":           {"GET /bkt?explain", "GetBucketPolicy", "", adminsOnly, false},
 	"PutBucketQuota":          {"PUT /bkt?quota", "PutBucketQuota", "", adminsOnly, false},
+	"GetBucketLeadingSlash":   {"GET /bkt?leading-slash", "GetBucketPolicy", "", adminsOnly, false},
+	"PutBucketLeadingSlash":   {"PUT /bkt?leading-slash", "PutBucketPolicy", "", adminsOnly, false},
 	"PreviewRewind":           {"GET /bkt?rewind", "RewindBucket", "", adminsOnly, false},
 	"RewindBucket":            {"POST /bkt?rewind", "RewindBucket", "", adminsOnly, false},
 

@@ -30,7 +30,7 @@ func (s *Server) newOperations(deps Deps) call.Operations {
 	}
 	all := call.Operations{request.Preflight: {Unsigned: true}} // serve answers it
 	maps.Copy(all, configs.Operations())
-	maps.Copy(all, (&bucket.Handlers{Buckets: s.buckets, ACLs: acls, Ownership: s.ownership, SlowAfter: slow}).Operations())
+	maps.Copy(all, (&bucket.Handlers{Buckets: s.buckets, ACLs: acls, Create: s.createBucket, Ownership: s.ownership, SlowAfter: slow}).Operations())
 	maps.Copy(all, (&object.Handlers{Buckets: s.buckets, Writes: writes, ACLs: acls, SlowAfter: slow}).Operations())
 	maps.Copy(all, (&multipart.Handlers{Buckets: s.buckets, Writes: writes, SlowAfter: slow}).Operations())
 	return all

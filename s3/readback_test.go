@@ -156,8 +156,8 @@ func TestEverySettingAndHeaderReadsBack(t *testing.T) {
 		c, _ := request.Parse(*g.sign(nobody, "PUT", "/all"+row.target, ""), nil)
 		tested[c.Op] = true
 	}
-	// Event rules need a target, and notification_test.go reads them back. AWS has no quotas.
-	elsewhere := []request.Operation{request.PutObject, "PutBucketNotificationConfiguration", "PutBucketQuota"}
+	// Event rules need a target, and notification_test.go reads them back. AWS lacks the other two.
+	elsewhere := []request.Operation{request.PutObject, "PutBucketNotificationConfiguration", "PutBucketQuota", "PutBucketLeadingSlash"}
 	for op := range g.server.operations {
 		if strings.HasPrefix(string(op), "Put") && !tested[op] && !slices.Contains(elsewhere, op) {
 			t.Errorf("%s needs a row", op)

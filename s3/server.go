@@ -168,11 +168,27 @@ func (s *Server) Addr(ctx context.Context) (net.Addr, error) {
 	}
 }
 
+// createBucket is Buckets.Create with Config.DropsSlash. Applications must be able to create buckets during an upgrade, so a bucket goes
+// without that setting while a server does not know it.
+func (s *Server) createBucket(ctx context.Context, name string, b objects.Bucket) (*objects.Bucket, error) {
+	b.DropsSlash = s.cfg.DropsSlash
+	there, refusal := s.buckets.Create(ctx, name, b)
+	if !b.DropsSlash || !objects.IsUnknownSetting(refusal) {
+		return there, refusal
+	}
+	b.DropsSlash = false
+	there, err := s.buckets.Create(ctx, name, b)
+	if err == nil {
+		s.log.Warn("a new bucket keeps the leading slash of a key: run weed bucket slash -drop for it later", "bucket", name, "reason", refusal)
+	}
+	return there, err
+}
+
 // makeBuckets makes those of the configuration. It tries until the store takes them: clients may be waiting for them.
 func (s *Server) makeBuckets(ctx context.Context) {
 	for _, name := range s.cfg.Buckets {
 		for wait := time.Second; ; wait = min(2*wait, time.Minute) {
-			_, err := s.buckets.Create(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})
+			_, err := s.createBucket(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})
 			if err == nil || errors.Is(err, objects.ErrBucketExists) {
 				break
 			}

@@ -51,6 +51,12 @@ var s3VersionCommands = []Spec{
 		Example: "s3.bucket.quota -size=100GiB -objects=1000000 photos", Complete: completeBuckets,
 		New: func() Command { return new(s3Quota) },
 	},
+	{
+		Name: "s3.bucket.slash", Args: "bucket", Short: "Show or set whether a bucket drops the leading slash of a key.",
+		Long:    "-drop is refused while the bucket has a key that begins with a slash, or while a server runs 0.5.0 or an earlier release.",
+		Example: "s3.bucket.slash -drop photos", Complete: completeBuckets,
+		New: func() Command { return new(s3Slash) },
+	},
 }
 
 // inBucket is a part of commands about one bucket.

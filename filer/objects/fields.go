@@ -31,6 +31,7 @@ var (
 		flagField(4, func(b *Bucket) *bool { return &b.Encryption.BlocksNone }),
 		{5, func(b *Bucket) string { return b.Site.encode() }, func(b *Bucket, text string) { b.Site = decodeSite(text) }},
 		textField(6, func(b *Bucket) *string { return &b.ImportedFrom }),
+		flagField(7, func(b *Bucket) *bool { return &b.DropsSlash }),
 	}
 )
 

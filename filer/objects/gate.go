@@ -114,6 +114,8 @@ func NewerFeature(value []byte) string {
 		return "a link with another site"
 	case b.ForeignIDs || b.Importing || b.ImportedFrom != "":
 		return "the records of weed import"
+	case b.DropsSlash:
+		return "the setting that drops a key's leading slash"
 	case b.MFADeleteOff:
 		return "the setting MfaDelete"
 	case b.Encryption.BlocksNone:

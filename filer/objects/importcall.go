@@ -33,7 +33,7 @@ type ImportOp string
 const (
 	ImportUnfinished ImportOp = "unfinished" // sets Unfinished. It is about no bucket
 	ImportDescribe   ImportOp = "describe"   // sets Bucket and Targets
-	ImportConfigure  ImportOp = "configure"  // creates the bucket with Settings, or changes it. Clients can only read it
+	ImportConfigure  ImportOp = "configure"  // creates the bucket with Settings, or changes it, and sets DropsSlash. Clients can only read it
 	ImportOpen       ImportOp = "open"       // gives the bucket all Settings and Events, and lets clients write it
 	ImportList       ImportOp = "list"       // sets Versions and Next: a page from From on, of all keys or of Version.Key
 	ImportPut        ImportOp = "put"        // writes Version with its content, and sets Matches
@@ -65,11 +65,22 @@ type ImportResult struct {
 	Versions   []Foreign
 	Next       store.Name // zero after the last page
 	Matches    bool       // the content has the version's ETag
+	DropsSlash bool       // the bucket has got that setting
 }
 
 // refusals are the failures that concern only what one call has brought.
-var refusals = []error{errWrongContent, errTaken, ErrLocked, ErrNoLocking, ErrNotVersioned, ErrPermanent, ErrInTree, ErrTooLarge, ErrKey,
+var refusals = []error{errWrongContent, errTaken, ErrLocked, ErrNoLocking, ErrNotVersioned, ErrPermanent, ErrInTree, ErrTooLarge, ErrKey, ErrSlash,
 	ErrVersionID, ErrNoVersion, ErrPart, sse.ErrName, sse.ErrDeleting}
+
+// whereSlashIsKnown repeats a step without DropsSlash if a server does not know that setting. The import then reports the difference.
+func whereSlashIsKnown(want *Bucket, step func() error) error {
+	err := step()
+	if want.DropsSlash && IsUnknownSetting(err) {
+		want.DropsSlash = false
+		return step()
+	}
+	return err
+}
 
 // Serve carries the call out. content is that of an ImportPut. Errors: ErrNotImporting, format.ErrOld, and those of Buckets.Put.
 func (c *ImportCall) Serve(ctx context.Context, b *Buckets, content io.Reader) (r ImportResult, err error) {
@@ -80,9 +91,10 @@ func (c *ImportCall) Serve(ctx context.Context, b *Buckets, content io.Reader) (
 	case ImportDescribe:
 		r, err = i.describe(ctx, c.Bucket)
 	case ImportConfigure:
-		err = i.configure(ctx, &c.Settings)
+		err = whereSlashIsKnown(&c.Settings, func() error { return i.configure(ctx, &c.Settings) })
+		r.DropsSlash = c.Settings.DropsSlash
 	case ImportOpen:
-		err = i.open(ctx, &c.Settings, c.Events)
+		err = whereSlashIsKnown(&c.Settings, func() error { return i.open(ctx, &c.Settings, c.Events) })
 	case ImportList:
 		r.Versions, r.Next, err = i.list(ctx, c.Bucket, c.Version.Key, c.From)
 	case ImportPut:

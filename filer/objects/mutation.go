@@ -52,6 +52,9 @@ func (b *Buckets) mutate(ctx context.Context, by writer, bucket string, plan fun
 		if err == nil {
 			err = plan(m)
 		}
+		if err == nil {
+			err = m.checkSlash()
+		}
 		commits := err == nil && len(m.change.Edits) > 0
 		if commits {
 			if version, err = m.commit(); !isConflict(err) {

@@ -44,6 +44,8 @@ type Bucket struct {
 
 	MFADeleteOff bool // only read back: a client has set MfaDelete to Disabled. See SetVersioning
 
+	DropsSlash bool // the leading slashes of a client's key are dropped. See KeyFor and SetDropsSlash
+
 	ImportedFrom string // the source of the import that has created the bucket, or ""
 	Importing    bool   // that import has not finished, so clients can't write
 	ForeignIDs   bool   // versions may have the ids of another server. It is never cleared

@@ -145,6 +145,11 @@ func (c *catalog) write(ctx context.Context, old, next *Bucket) (err error) {
 			return fmt.Errorf("bucket %s: %w", next.Name, err)
 		}
 	}
+	if next.DropsSlash && !old.DropsSlash {
+		if err := c.checkSlashIsKnown(ctx); err != nil {
+			return fmt.Errorf("bucket %s: %w", next.Name, err)
+		}
+	}
 	limit := store.MaxHeadBytes
 	if next.extended = old.extended || next.isExtended(); next.extended {
 		if c.can.Extended == nil {

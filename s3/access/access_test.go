@@ -206,6 +206,7 @@ func TestNeedsAreOperations(t *testing.T) {
 		t.Fatal(err)
 	}
 	own := []request.Operation{request.PostObject, LiftLegalHold, BypassGovernance, GrantToOthers, "ExplainAccess", "GetBucketQuota", "PutBucketQuota", "PreviewLifecycle", "PreviewRewind", "RewindBucket",
+		"GetBucketLeadingSlash", "PutBucketLeadingSlash",
 		request.ListTagsForResource, request.TagResource, request.UntagResource} // S3 Control has these three
 	for op := range needs {
 		if !slices.Contains(own, op) && !strings.Contains("\n"+string(text), fmt.Sprintf("\n%s\t", op)) {

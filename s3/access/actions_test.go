@@ -71,8 +71,8 @@ func TestEverything(t *testing.T) {
 	if got := allowedOps(NewIdentities().Of(""), everything("Allow")); !slices.Equal(got, want) {
 		t.Errorf("everybody may %v", got)
 	}
-	want = []string{"CreateBucket", "DeleteBucketPolicy", "ExplainAccess", "GetBucketPolicy", "GetBucketQuota", "ListBuckets", "PreviewRewind", "PutBucketPolicy",
-		"PutBucketQuota", "RewindBucket"}
+	want = []string{"CreateBucket", "DeleteBucketPolicy", "ExplainAccess", "GetBucketLeadingSlash", "GetBucketPolicy", "GetBucketQuota", "ListBuckets", "PreviewRewind",
+		"PutBucketLeadingSlash", "PutBucketPolicy", "PutBucketQuota", "RewindBucket"}
 	if got := allowedOps(root, everything("Deny")); !slices.Equal(got, want) {
 		t.Errorf("an admin may still %v", got)
 	}

@@ -141,6 +141,9 @@ var needs = map[request.Operation]*need{
 	"PreviewRewind":  needOf(admin, onlyAdmins, "RewindBucket"),
 	"ExplainAccess":  needOf(admin, onlyAdmins, "GetBucketPolicy"),
 	"RewindBucket":   needOf(admin, onlyAdmins, "RewindBucket"),
+	// The setting changes which keys a policy's statements cover.
+	"GetBucketLeadingSlash": needOf(admin, onlyAdmins, "GetBucketPolicy"),
+	"PutBucketLeadingSlash": needOf(admin, onlyAdmins, "PutBucketPolicy"),
 
 	"GetBucketAbac":                              needOf(read, onlyDenies, "GetBucketAbac"),
 	"GetBucketDefaultStorageClass":               needOf(read, onlyDenies, "GetBucketDefaultStorageClass"),

@@ -93,6 +93,7 @@ var subresources = map[string][]row{
 // ownSubresources are this server's additions to the service model.
 var ownSubresources = map[string][]row{
 	"explain":           {{"ExplainAccess", "GET", bucket, ""}},
+	"leading-slash":     {{"GetBucketLeadingSlash", "GET", bucket, ""}, {"PutBucketLeadingSlash", "PUT", bucket, ""}},
 	"lifecycle-preview": {{"PreviewLifecycle", "POST", bucket, ""}},
 	"quota":             {{"GetBucketQuota", "GET", bucket, ""}, {"PutBucketQuota", "PUT", bucket, ""}},
 	"rewind":            {{"PreviewRewind", "GET", bucket, ""}, {"RewindBucket", "POST", bucket, ""}},

@@ -28,7 +28,7 @@ var signedV2 = map[string]bool{
 }
 
 // needV4 are subresources that are refused with any signature of version 2.
-var needV4 = []string{"retention", "legal-hold", "quota", "rewind", "lifecycle-preview", "explain"}
+var needV4 = []string{"retention", "legal-hold", "quota", "leading-slash", "rewind", "lifecycle-preview", "explain"}
 
 // checkCoverage refuses a request that has the same string to sign as a request with another effect.
 func checkCoverage(c *request.Call, inLink bool) error {

@@ -40,6 +40,23 @@ func (q *Quota) AppendXML(dst []byte) []byte {
 	return w.text
 }
 
+// LeadingSlash says whether a bucket drops the slashes at the start of a key.
+type LeadingSlash struct{ Drop bool }
+
+// ReadLeadingSlash reads LeadingSlash.
+func ReadLeadingSlash(r io.Reader) (LeadingSlash, error) {
+	text, err := ReadOnlyField(r, "LeadingSlash", "Drop")
+	if err == nil && (text == nil || *text != "true" && *text != "false") {
+		err = invalid("Drop is true or false")
+	}
+	return LeadingSlash{Drop: err == nil && *text == "true"}, err
+}
+
+// AppendXML appends the document.
+func (s LeadingSlash) AppendXML(dst []byte) []byte {
+	return AppendNested(dst, strconv.FormatBool(s.Drop), "LeadingSlash", "Drop")
+}
+
 // Plan is one step of a rewind, or of the dry run of lifecycle rules. Its keys and Next are percent-encoded.
 type Plan struct {
 	Began   time.Time // of the step

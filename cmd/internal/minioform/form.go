@@ -143,7 +143,7 @@ func (f *form) listen() error {
 	if err != nil {
 		return err
 	}
-	f.add("-s3", "-s3.port="+port, "-s3.ip.bind="+host)
+	f.add("-s3", "-s3.port="+port, "-s3.ip.bind="+host, "-s3.dropSlash")
 	host, port, err = f.address("console-address", "MINIO_CONSOLE_ADDRESS", net.JoinHostPort(host, "9333"))
 	if isOff(f.variable("MINIO_BROWSER")) {
 		host = "127.0.0.1"

@@ -47,6 +47,7 @@ type s3Flags struct {
 	uploadTime   time.Duration
 	lifecycleDay time.Duration
 	acls         bool
+	dropSlash    bool
 	website      websiteFlags
 }
 
@@ -67,6 +68,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.config, prefix+"config", "", "A JSON `file` with the identities that may use S3: their keys and actions.")
 	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets to create at the start.")
 	flags.BoolVar(&f.acls, prefix+"acls", false, "Enable ACLs in new buckets, for applications that send public-read with their uploads.")
+	flags.BoolVar(&f.dropSlash, prefix+"dropSlash", false, "Let new buckets drop the leading slash of a key, as MinIO does.")
 	flags.DurationVar(&f.lifecycleDay, prefix+"lifecycleDay", lifecycle.Day, "The `time` that a day lasts in lifecycle rules, from 1s to 24h. "+
 		"Only for tests: a shorter day deletes objects early, in all buckets. Object locks are not affected.")
 	flags.DurationVar(&f.uploadTime, prefix+"uploadTime", 7*24*time.Hour, "Remove an unfinished multipart upload when no part has "+
@@ -115,7 +117,8 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 		errs = append(errs, cli.BadValue(f.prefix+"lifecycleDay", fmt.Errorf("%v is out of range: give 1s to 24h", f.lifecycleDay)))
 	}
 	g := &gateway{serves: true, address: f.service(n).Address, secret: n.secret.Find, uploadTime: f.uploadTime,
-		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, LifecycleDay: f.lifecycleDay, ACLs: f.acls, Buckets: cli.SplitList(f.buckets)}}
+		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, LifecycleDay: f.lifecycleDay, ACLs: f.acls,
+			DropsSlash: f.dropSlash, Buckets: cli.SplitList(f.buckets)}}
 	for _, name := range g.cfg.Buckets {
 		if err := s3request.CheckBucketName(name); err != nil {
 			errs = append(errs, cli.BadValue(f.prefix+"buckets", fmt.Errorf("%s: %w", name, err)))

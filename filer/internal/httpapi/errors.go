@@ -103,6 +103,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: errHasVersions, Status: http.StatusConflict},
 	{Kind: client.ErrNoStores, Status: http.StatusNotImplemented},
 	{Kind: objects.ErrKey, Status: http.StatusBadRequest},
+	{Kind: objects.ErrSlash, Status: http.StatusBadRequest},
 	{Kind: objects.ErrTooLarge, Status: http.StatusRequestEntityTooLarge},
 	{Kind: objects.ErrNoKey, Status: http.StatusNotFound, Refusal: wire.RefusedNoEntry, Text: "not found"},
 	{Kind: objects.ErrNoBucket, Status: http.StatusNotFound, Text: "the bucket does not exist any more"},

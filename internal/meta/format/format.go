@@ -29,6 +29,15 @@ const (
 	Latest = Fields
 )
 
+// Servers tell each other a Number that says what they know. It also grows for a feature that needs no new format of the whole store,
+// because an older release refuses only the rows that use the feature.
+const (
+	// KnowsSlash is the first number of the servers that know buckets which drop a key's leading slash.
+	KnowsSlash Number = 3
+	// Known is the number of this release. A later format must be above it.
+	Known = KnowsSlash
+)
+
 // Setting is the name of the store's setting. Its value is the Number in decimal.
 const Setting = kv.FormatKey
 

@@ -179,7 +179,7 @@ func (l *link) sendStatus() {
 	for {
 		v := l.version()
 		payload, changed := l.status(v)
-		if l.send(l.life, frame{version: v, kind: frameStatus, op: byte(latestVersion), id: uint32(format.Latest), payload: payload}) != nil {
+		if l.send(l.life, frame{version: v, kind: frameStatus, op: byte(latestVersion), id: uint32(format.Known), payload: payload}) != nil {
 			return
 		}
 		select {

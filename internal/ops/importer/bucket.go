@@ -80,6 +80,10 @@ func (b *bucket) run(ctx context.Context) error {
 		if err != nil || b.stopped {
 			return err
 		}
+		if b.settings.record.DropsSlash && !r.DropsSlash {
+			b.Report.Note(b.String(), "it keeps the leading slash of a key, because not all servers are known to be upgraded: "+
+				"run weed bucket slash -drop for it after the import")
+		}
 	}
 	return b.walk(ctx, &pass{bucket: b, deep: b.Mode == Finish})
 }

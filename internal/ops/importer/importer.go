@@ -75,6 +75,12 @@ func (im *Import) Run(ctx context.Context) error {
 		im.Report.Note("the source", `MinIO does not list the keys below another key, such as "r/s" beside "r", even if "r" has only a delete marker. `+
 			"They come only with -keys: the manual's page \"Come from MinIO\" says how to find them")
 	}
+	if im.Source.isMinIO {
+		im.Report.Note("the source", `MinIO takes the key "/a.jpg" for "a.jpg", and so do the imported buckets. Other buckets need weed bucket slash -drop, `+
+			"or a gateway with -s3.dropSlash")
+		im.Report.Note("the source", "MinIO lets web pages of every origin use a bucket, unless MINIO_API_CORS_ALLOW_ORIGIN is set. "+
+			"weed needs CORS rules for that, or a gateway with -s3.allowedOrigins")
+	}
 	if err := im.checkSpace(ctx, buckets); err != nil {
 		return err
 	}

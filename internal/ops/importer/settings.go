@@ -45,7 +45,7 @@ func (b *bucket) readSettings(ctx context.Context) (*settings, error) {
 	plain := func(name string) func([]byte) error {
 		return func(document []byte) error { return s3.ReadSetting(&s.record, name, document) }
 	}
-	s.record.Name = b.name
+	s.record.Name, s.record.DropsSlash = b.name, b.Source.isMinIO
 	if err := b.Source.await(ctx, b.name); err != nil {
 		return nil, err
 	}

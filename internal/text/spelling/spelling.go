@@ -30,7 +30,7 @@ var Nouns = []Noun{
 		Word: "bucket", Short: "Create and list buckets, publish websites, and change settings.",
 		Example: "weed bucket create photos\nweed bucket list -sizes\nweed bucket website blog -publish",
 		Verbs: slices.Concat(verbs("s3.bucket.", "create", "list"), []Verb{{Word: "delete", Command: "s3.bucket.delete", Destroys: true}},
-			verbs("s3.bucket.", "website", "access", "versioning", "versions", "rewind", "lock", "lifecycle", "quota", "encryption", "events", "convert"),
+			verbs("s3.bucket.", "website", "access", "versioning", "versions", "rewind", "lock", "lifecycle", "quota", "slash", "encryption", "events", "convert"),
 			verbs("s3.policy.", "explain")),
 	},
 	{

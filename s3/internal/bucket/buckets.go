@@ -94,7 +94,7 @@ func (h *Handlers) createBucket(c *call.Request) error {
 	if err := c.Rights.PermitSettings(&next, h.Ownership); err != nil {
 		return err
 	}
-	there, err := h.Buckets.Create(c.Ctx, c.Bucket, next)
+	there, err := h.Create(c.Ctx, c.Bucket, next)
 	switch {
 	case errors.Is(err, objects.ErrBucketExists) && access.NameOf(there.Owner) == access.NameOf(c.Who.Account): // also after its key was replaced
 		if !isRepeated(&settings.Bucket{Bucket: next}, &settings.Bucket{Bucket: *there}) {

@@ -3,6 +3,7 @@
 package bucket
 
 import (
+	"context"
 	"time"
 
 	"weed/filer/objects"
@@ -16,8 +17,10 @@ import (
 
 // Handlers serve the operations on buckets.
 type Handlers struct {
-	Buckets   *objects.Buckets
-	ACLs      *grants.Translator
+	Buckets *objects.Buckets
+	ACLs    *grants.Translator
+	// Create is Buckets.Create with the gateway's settings for new buckets.
+	Create    func(ctx context.Context, name string, b objects.Bucket) (*objects.Bucket, error)
 	Ownership string        // of new buckets that ask for none
 	SlowAfter time.Duration // how long a client hears nothing of a slow rewind
 }

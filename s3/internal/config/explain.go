@@ -28,6 +28,8 @@ func (h *Handlers) explain(c *call.Request) error {
 	key := strings.Clone(c.Params.Get("x-key"))
 	if strings.HasPrefix(string(op), "List") && key != "" {
 		facts["s3:prefix"] = key
+	} else {
+		key = c.In.KeyFor(key)
 	}
 	for _, p := range c.Params {
 		if condition, value, _ := strings.Cut(p.Value, "="); p.Name == "x-fact" {

@@ -26,6 +26,9 @@ func (h *Handlers) storageOperations() call.Operations {
 
 		"GetBucketQuota": {Serve: h.getQuota},
 		"PutBucketQuota": {Serve: h.putQuota, MaxDocument: xmlbody.MaxConfigBytes},
+
+		"GetBucketLeadingSlash": {Serve: getLeadingSlash},
+		"PutBucketLeadingSlash": {Serve: h.putLeadingSlash, MaxDocument: xmlbody.MaxConfigBytes},
 	}
 }
 
@@ -107,4 +110,16 @@ func (h *Handlers) putQuota(c *call.Request) error {
 		return err
 	}
 	return h.Buckets.Quotas().Set(c.Ctx, c.Bucket, store.Usage{Objects: q.Objects, Bytes: q.Bytes})
+}
+
+func getLeadingSlash(c *call.Request) error {
+	return c.Reply.XML(xmlbody.LeadingSlash{Drop: c.In.DropsSlash}.AppendXML(nil))
+}
+
+func (h *Handlers) putLeadingSlash(c *call.Request) error {
+	asked, err := call.Parse(c, xmlbody.ReadLeadingSlash)
+	if err != nil {
+		return err
+	}
+	return objects.SetDropsSlash(c.Ctx, h.Buckets, c.Bucket, asked.Drop)
 }

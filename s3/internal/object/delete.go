@@ -85,6 +85,9 @@ func (h *Handlers) deleteObjects(c *call.Request) error {
 	if err != nil {
 		return err
 	}
+	for i := range list.Objects {
+		list.Objects[i].Key = c.In.KeyFor(list.Objects[i].Key)
+	}
 	c.Who = c.Who.ForMany()
 	mayDelete := func(o xmlbody.Doomed) bool { return c.Rights.PermitDeletion(o.Key, o.VersionID, o.ETag, nil) == nil }
 	if c.Who.Name == access.Anonymous && !slices.ContainsFunc(list.Objects, mayDelete) {

@@ -48,6 +48,8 @@ var kinds = []struct {
 	{objects.ErrQuota, s3err.QuotaExceeded, ownText},
 	{objects.ErrNotExtended, s3err.NotImplemented, ownText},
 	{format.ErrOld, s3err.InvalidBucketState, ownText},
+	{format.ErrInUse, s3err.InvalidBucketState, ownText},
+	{objects.ErrSlash, s3err.InvalidRequest, ownText},
 	{format.ErrFrozen, s3err.NotImplemented, ownText},
 	{client.ErrNoStores, s3err.NotImplemented, "object lock needs masters that protect the volumes of locked data: upgrade the masters first"},
 	{objects.ErrNowEncrypted, s3err.ServiceUnavailable, ownText},

@@ -48,6 +48,7 @@ type requestFacts struct {
 	undecided   error           // the store has failed to give a fact that a policy needs
 	subject     *objects.Object // whose tags and ACL count; nil until Confirm
 	asked       *Asked          // by the body; nil until the handler has read it
+	source      *request.Source // of a copy; nil if it is what the header says
 	tagging     parsedTagging
 }
 
@@ -107,6 +108,9 @@ func (r *requestFacts) Fact(key string) (value string, found bool) {
 		value = r.askedEncryption(key[len("s3:"):])
 		return value, value != ""
 	case "s3:x-amz-copy-source":
+		if r.source != nil {
+			return r.source.Bucket + "/" + r.source.Key, true
+		}
 		from, err := request.CopySource(r.Get("x-amz-copy-source")) // a source has many spellings, and a policy names one
 		return from.Bucket + "/" + from.Key, err == nil
 	}

@@ -105,6 +105,12 @@ func (j *Judge) Admit() bool {
 	return a.allowed
 }
 
+// AdmitWithSource repeats Admit for a copy that reads another key than its header names. A policy's condition must see the key that is read.
+func (j *Judge) AdmitWithSource(from request.Source) bool {
+	j.facts.source = &from
+	return j.Admit()
+}
+
 // IsProvisional reports whether the result of Admit depends on the object or on the body.
 func (j *Judge) IsProvisional() bool { return j.facts.provisional }
 

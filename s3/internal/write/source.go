@@ -44,6 +44,12 @@ func (p *Preparer) FindSource(c *call.Request) (from Source, err error) {
 		c.Ctx = objects.Judged(c.Ctx, &in.Bucket, nil)
 	}
 	from.in = in
+	if used := in.KeyFor(from.Key); used != from.Key {
+		from.Key = used
+		if !c.Rights.AdmitWithSource(from.Source) {
+			return from, s3err.AccessDenied
+		}
+	}
 	if err := c.Rights.AdmitSource(in, from.Key, from.VersionID); err != nil {
 		return from, err
 	}

@@ -9,10 +9,10 @@ import (
 )
 
 // The id of a process in weed_processes says which formats it knows. Release 0.3.0 draws a positive id. Later releases draw a negative id, whose
-// magnitude has their latest format above randomIDBits random bits. So the table needs no new column, and a later format has a lower id.
+// magnitude has their format.Known above randomIDBits random bits. So the table needs no new column, and a later format has a lower id.
 const randomIDBits = 48
 
-func newProcessID() int64 { return highestID(format.Latest) - rand.Int64N(1<<randomIDBits) }
+func newProcessID() int64 { return highestID(format.Known) - rand.Int64N(1<<randomIDBits) }
 
 // highestID returns the highest id of a process that knows a format after the first.
 func highestID(f format.Number) int64 { return -int64(f) << randomIDBits }
