@@ -24,7 +24,7 @@ func (s *Server) newOperations(deps Deps) call.Operations {
 	slow := cmp.Or(s.cfg.SlowAfter, slowAfter)
 	acls := &grants.Translator{Ring: deps.Ring, Anonymous: func() *access.Identity { return deps.Keys.Of("") }}
 	writes := &write.Preparer{Buckets: s.buckets, Settings: s.settings, ACLs: acls}
-	configs := &config.Handlers{Buckets: s.buckets, ACLs: acls, Keys: deps.Keys, Paused: deps.Paused, Day: s.cfg.LifecycleDay, SiteURL: s.siteURL}
+	configs := &config.Handlers{Buckets: s.buckets, ACLs: acls, Keys: deps.Keys, Paused: deps.Paused, Day: s.cfg.LifecycleDay, WebsiteURL: s.websiteURL}
 	if names, ok := deps.Keys.(Names); ok {
 		configs.Named = names.Named
 	}

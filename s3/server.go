@@ -23,7 +23,7 @@ import (
 	"weed/s3/internal/iam"
 	"weed/s3/internal/mcadmin"
 	"weed/s3/internal/settings"
-	"weed/s3/internal/site"
+	"weed/s3/internal/website"
 	"weed/s3/keyring"
 	"weed/s3/request"
 	"weed/s3/signature"
@@ -52,8 +52,8 @@ type Server struct {
 	listener net.Listener
 	mayStop  func(context.Context) error
 
-	sites        *site.Handler
-	siteListener net.Listener // nil without websites, and until Run listens
+	websites        *website.Handler
+	websiteListener net.Listener // nil without websites, and until Run listens
 
 	operations  call.Operations // all others are refused by name
 	ownership   string          // of new buckets that ask for none
@@ -100,8 +100,8 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	if cfg.ACLs {
 		s.ownership = acl.ObjectWriter
 	}
-	s.siteListener = deps.WebsiteListener
-	s.sites = &site.Handler{Buckets: s.buckets, Settings: s.settings, Domains: cfg.Website.Domains, Anonymous: func() *access.Identity { return s.keys.Of("") }}
+	s.websiteListener = deps.WebsiteListener
+	s.websites = &website.Handler{Buckets: s.buckets, Settings: s.settings, Domains: cfg.Website.Domains, Anonymous: func() *access.Identity { return s.keys.Of("") }}
 	s.operations = s.newOperations(deps)
 	s.life, s.end = context.WithCancel(context.Background())
 	cfg.Guard.Register(deps.Registry)
@@ -120,9 +120,9 @@ func (s *Server) Run(ctx context.Context) error {
 			return err
 		}
 	}
-	if s.siteListener == nil && s.cfg.Website.Bind != "" {
+	if s.websiteListener == nil && s.cfg.Website.Bind != "" {
 		var err error
-		if s.siteListener, err = httpx.Listen(s.cfg.Website.Bind); err != nil {
+		if s.websiteListener, err = httpx.Listen(s.cfg.Website.Bind); err != nil {
 			return errors.Join(err, ln.Close())
 		}
 	}
@@ -133,7 +133,7 @@ func (s *Server) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() { s.makeBuckets(beside) })
 	maxConns := s.cfg.MaxConns
-	if s.siteListener != nil { // the visitors of a site must not take the connections of S3 clients
+	if s.websiteListener != nil { // the visitors of a site must not take the connections of S3 clients
 		maxConns = max(cmp.Or(maxConns, httpx.DefaultMaxConns())/2, 1)
 	}
 	port := httpx.New(s.withFiler(httpx.Config{
@@ -141,17 +141,17 @@ func (s *Server) Run(ctx context.Context) error {
 		MaxHeadBytes: maxHeadBytes, TLS: s.cfg.TLS, Guard: s.cfg.Guard, Access: httpx.ForAll, Signed: true, Traced: true, Refuse: refuse, Logger: s.log,
 		Registry: s.metrics.registry, Unhandled: s.countUnhandled, Changes: isAudited,
 	}))
-	var siteErr error
-	if s.siteListener != nil {
+	var websiteErr error
+	if s.websiteListener != nil {
 		group.Go(func() {
 			defer stop() // a gateway with one dead port must not look healthy
-			siteErr = s.serveSites(beside, port, maxConns)
+			websiteErr = s.serveWebsites(beside, port, maxConns)
 		})
 	}
 	err := port.Serve(beside, ln)
 	stop()
 	group.Wait()
-	return errors.Join(err, siteErr)
+	return errors.Join(err, websiteErr)
 }
 
 func (s *Server) countUnhandled(ctx *fasthttp.RequestCtx) {

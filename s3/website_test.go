@@ -35,7 +35,7 @@ func startWebsite(t *testing.T, cfg Config) *website {
 		t.Fatal(err)
 	}
 	cfg.Website.Domains = []string{"sites.test"}
-	w := &website{gateway: startWith(t, cfg, func(s *Server) { s.siteListener = ln }), port: &gateway{t: t, host: ln.Addr().String()}}
+	w := &website{gateway: startWith(t, cfg, func(s *Server) { s.websiteListener = ln }), port: &gateway{t: t, host: ln.Addr().String()}}
 	w.port.client.DisableCompression = true
 	t.Cleanup(w.port.client.CloseIdleConnections)
 	w.as(rootKey, "PUT", "/bkt?website", siteDocument(siteIndex)).want(409, "run store.upgrade")

@@ -146,7 +146,7 @@ type identityFile struct {
 //	{"identities": [{"name": "alice", "credentials": [{"accessKey": "…", "secretKey": "…"}], "actions": ["Read", "Write:photos"]}]}
 //
 // An action is Admin, Read, Write, List or Tagging, alone or with a bucket or a bucket and a key behind a colon, which may
-// hold stars. docs/security.md has the actions for filers and blobs. The identity "anonymous" needs no credentials. Whatever is not understood is an error: it might be a limit.
+// hold stars. docs/reference/security.md has the actions for filers and blobs. The identity "anonymous" needs no credentials. Whatever is not understood is an error: it might be a limit.
 func ReadIdentities(r io.Reader) (*Identities, error) {
 	var file identityFile
 	text, err := io.ReadAll(io.LimitReader(plaintext.NewReader(r), maxIdentitiesBytes))

@@ -23,13 +23,13 @@ type Keys interface {
 
 // Handlers serve the operations on settings.
 type Handlers struct {
-	Buckets *objects.Buckets
-	ACLs    *grants.Translator
-	Keys    Keys
-	Named   func(user string) *access.Identity               // returns nil unless one identity has the name; may be nil
-	Paused  func(context.Context) (reason string, err error) // why events and lifecycle rules are paused; may be nil
-	SiteURL func(bucket string) string                       // returns "" if the gateway has no port for websites
-	Day     time.Duration                                    // the length of a day in lifecycle rules
+	Buckets    *objects.Buckets
+	ACLs       *grants.Translator
+	Keys       Keys
+	Named      func(user string) *access.Identity               // returns nil unless one identity has the name; may be nil
+	Paused     func(context.Context) (reason string, err error) // why events and lifecycle rules are paused; may be nil
+	WebsiteURL func(bucket string) string                       // returns "" if the gateway has no port for websites
+	Day        time.Duration                                    // the length of a day in lifecycle rules
 }
 
 // Operations returns the operations of this package.

@@ -22,7 +22,7 @@ func (h *Handlers) getWebsite(c *call.Request) error {
 	if c.In.Website == nil {
 		return s3err.NoSuchWebsiteConfiguration.With("BucketName", c.Bucket)
 	}
-	if url := h.SiteURL(c.Bucket); url != "" {
+	if url := h.WebsiteURL(c.Bucket); url != "" {
 		c.Reply.Set(xmlbody.WebsiteURLHeader, url)
 	}
 	return c.Reply.XML(c.In.Website.AppendXML(nil))

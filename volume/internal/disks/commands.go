@@ -65,7 +65,7 @@ func (m *Manager) Command(c wire.DiskCommand) (answer wire.DiskAnswer, err error
 	case wire.DiskReplace:
 		if !s.isJustReplaced() {
 			err = s.replace(c.Force)
-			answer.Same = m.sites[s.n].Load() == s
+			answer.Same = m.bays[s.n].Load() == s
 		}
 	case wire.DiskMove:
 		answer.Done, err = m.follow(c.Volume, s)
@@ -79,10 +79,10 @@ func (m *Manager) Command(c wire.DiskCommand) (answer wire.DiskAnswer, err error
 
 func samePath(a, b string) bool { return roster.Within(a, b) && roster.Within(b, a) }
 
-func (m *Manager) find(dir string) (*site, error) {
+func (m *Manager) find(dir string) (*bay, error) {
 	var known []string
-	for i := range m.sites {
-		s := m.sites[i].Load()
+	for i := range m.bays {
+		s := m.bays[i].Load()
 		if dir != "" && samePath(s.path, dir) {
 			return s, nil
 		}
@@ -96,7 +96,7 @@ func (m *Manager) forgetRemoved(dir string) (dropped bool) {
 	m.change(func() {
 		before := len(m.roster.Disks)
 		m.roster.Disks = slices.DeleteFunc(m.roster.Disks, func(e *roster.Entry) bool {
-			return dir != "" && samePath(e.Path, dir) && !slices.ContainsFunc(m.all, func(s *site) bool { return s.entry == e })
+			return dir != "" && samePath(e.Path, dir) && !slices.ContainsFunc(m.all, func(s *bay) bool { return s.entry == e })
 		})
 		dropped = len(m.roster.Disks) < before
 	})
@@ -107,13 +107,13 @@ func (m *Manager) forgetRemoved(dir string) (dropped bool) {
 }
 
 // holdsState reports whether this process keeps more than volumes in the directory.
-func (s *site) holdsState() bool {
+func (s *bay) holdsState() bool {
 	cfg := &s.m.cfg
 	return cfg.StateDir != "" && samePath(cfg.StateDir, s.path) || slices.ContainsFunc(cfg.StatePaths, func(p string) bool { return roster.Within(p, s.path) })
 }
 
 // refuseState says how to move the state, which the servers of this process have open.
-func (s *site) refuseState() error {
+func (s *bay) refuseState() error {
 	if s.phase.Load() != serving {
 		return refusef("%s holds this server's state, which can't be replaced while the server runs. Stop the server, mount the new disk, and start "+
 			"it again. A machine with -peers then fetches its state from the others; a single server needs a backup", s.path)
@@ -127,7 +127,7 @@ func (s *site) refuseState() error {
 		s.path, strings.Join(roster.StateNames, ", "), s.path, other)
 }
 
-func (s *site) drain() error {
+func (s *bay) drain() error {
 	switch entry := s.remembered(); {
 	case entry.Draining:
 		return nil
@@ -147,11 +147,11 @@ func (s *site) drain() error {
 }
 
 // checkFit refuses a drain whose volumes do not fit on the other disks.
-func (s *site) checkFit() error {
+func (s *bay) checkFit() error {
 	var spare uint64
 	slots, others := 0, 0
 	for i, d := range s.m.store.Directories() {
-		if other := s.m.sites[i].Load(); other != s && other.takesVolumes() {
+		if other := s.m.bays[i].Load(); other != s && other.takesVolumes() {
 			spare, slots, others = spare+d.SpareBytes, slots+d.FreeSlots, others+1
 		}
 	}
@@ -167,7 +167,7 @@ func (s *site) checkFit() error {
 	return nil
 }
 
-func (s *site) setDraining(on bool) {
+func (s *bay) setDraining(on bool) {
 	s.mu.Lock()
 	s.m.change(func() { s.entry.Draining, s.entry.Forgotten = on, false })
 	if s.phase.Load() == serving {
@@ -179,7 +179,7 @@ func (s *site) setDraining(on bool) {
 	s.m.mover.kick()
 }
 
-func (s *site) undrain() error {
+func (s *bay) undrain() error {
 	entry := s.remembered()
 	if !entry.Draining {
 		return refusef("%s is not being drained", s.path)
@@ -195,11 +195,11 @@ func (s *site) undrain() error {
 	return s.awaitService()
 }
 
-func (s *site) look() roster.Finding {
+func (s *bay) look() roster.Finding {
 	return s.surveyor.Survey(s.m.raw, []string{s.path}, commandPatience)[0]
 }
 
-func (s *site) forget() error {
+func (s *bay) forget() error {
 	if s.holdsState() {
 		return s.refuseState()
 	}
@@ -219,8 +219,8 @@ func (s *site) forget() error {
 	return nil
 }
 
-// isJustReplaced reports whether the site is the result of a recent replacement, and its disk still works.
-func (s *site) isJustReplaced() bool {
+// isJustReplaced reports whether the bay is the result of a recent replacement, and its disk still works.
+func (s *bay) isJustReplaced() bool {
 	if s.phase.Load() != serving || time.Since(s.accepted) > repeatWindow {
 		return false
 	}
@@ -228,7 +228,7 @@ func (s *site) isJustReplaced() bool {
 	return found.File != nil && found.File.ID == s.remembered().ID
 }
 
-func (s *site) replace(force bool) error {
+func (s *bay) replace(force bool) error {
 	m, entry, found := s.m, s.remembered(), s.look()
 	same := found.File != nil && found.File.ID == entry.ID
 	switch {
@@ -260,7 +260,7 @@ func (s *site) replace(force bool) error {
 	s.mu.Unlock()
 	next := &roster.Entry{ID: rand.Text(), Path: filepath.Clean(found.Path), Mount: found.Mount, Unused: true, State: entry.State}
 	m.change(func() { m.roster.Disks[slices.Index(m.roster.Disks, s.entry)] = next })
-	successor := m.addSite(s.n, next, nil)
+	successor := m.addBay(s.n, next, nil)
 	successor.accepted = time.Now()
 	m.keepers.Go(successor.keep)
 	m.node.Log.Info("an operator has replaced a disk", "directory", s.path)
@@ -269,7 +269,7 @@ func (s *site) replace(force bool) error {
 
 // awaitService waits until the directory is open, and the disks remember that. A disk that has failed just before needs that long to be
 // believed again.
-func (s *site) awaitService() error {
+func (s *bay) awaitService() error {
 	look := time.NewTicker(commandPatience / 100)
 	defer look.Stop()
 	for end := time.Now().Add(2 * s.m.cfg.HungAfter); s.phase.Load() != serving || s.admitting.Load(); <-look.C {

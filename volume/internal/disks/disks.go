@@ -50,19 +50,19 @@ type Manager struct {
 	store *storage.Store
 	raw   vfs.FS // below any view
 	view  func(vfs.FS) vfs.FS
-	sites []atomic.Pointer[site] // in the order of Config.Dirs
+	bays  []atomic.Pointer[bay] // in the order of Config.Dirs
 
 	watching context.Context //nolint:containedctx // of the watches, which outlive Run
 	stop     context.CancelFunc
 	watches  sync.WaitGroup
-	keepers  sync.WaitGroup // the goroutine of each site
+	keepers  sync.WaitGroup // the goroutine of each bay
 	closing  sync.WaitGroup // evicted volumes that are being closed
 	started  chan struct{}  // closed by Run
 	ending   chan struct{}  // closed when Run's context ends
 
 	mu       sync.Mutex // guards roster with its entries, and all; never held during a call to a disk
 	roster   roster.Roster
-	all      []*site // also those that were replaced
+	all      []*bay // also those that were replaced
 	saving   sync.Mutex
 	commands sync.Mutex // held by Command
 	mover    mover
@@ -76,7 +76,7 @@ type layered interface {
 // New returns a manager that has touched nothing.
 func New(cfg Config, node *core.Node) *Manager {
 	cfg.HungAfter = cmp.Or(cfg.HungAfter, disk.HungAfter)
-	m := &Manager{cfg: cfg, node: node, store: storage.NewStore(cfg.Dirs, cfg.Storage), raw: cfg.FS, sites: make([]atomic.Pointer[site], len(cfg.Dirs)),
+	m := &Manager{cfg: cfg, node: node, store: storage.NewStore(cfg.Dirs, cfg.Storage), raw: cfg.FS, bays: make([]atomic.Pointer[bay], len(cfg.Dirs)),
 		view: func(f vfs.FS) vfs.FS { return f }, started: make(chan struct{}), ending: make(chan struct{})}
 	if l, ok := cfg.FS.(layered); ok {
 		l.Over(func(below vfs.FS) vfs.FS { m.raw = below; return below })
@@ -110,7 +110,7 @@ func (m *Manager) Open() (*storage.Store, error) {
 		m.notePlace(i, p, found[i])
 	}
 	for i, p := range places { // a view may look into any directory, so all are known before the first is opened
-		m.addSite(i, p.Entry, p.Err).ours.Store(p.Known)
+		m.addBay(i, p.Entry, p.Err).ours.Store(p.Known)
 	}
 	for _, s := range m.all {
 		m.keepers.Go(s.keep)
@@ -185,7 +185,7 @@ func (m *Manager) markOldStates() {
 	}
 }
 
-func (s *site) noteOldState(found roster.Finding) {
+func (s *bay) noteOldState(found roster.Finding) {
 	m := s.m
 	if m.cfg.StateDir == "" || samePath(s.path, m.cfg.StateDir) || found.Err != nil {
 		return
@@ -202,9 +202,9 @@ func (m *Manager) Run(ctx context.Context) {
 	m.end()
 }
 
-// end has the sites stop. It returns when they have, and when the volumes that they evicted are closed.
+// end has the bays stop. It returns when they have, and when the volumes that they evicted are closed.
 func (m *Manager) end() {
-	m.commands.Lock() // a command may add a site
+	m.commands.Lock() // a command may add a bay
 	select {
 	case <-m.ending:
 	default:
@@ -247,7 +247,7 @@ func (m *Manager) UnlessHung(work func()) bool {
 		case <-look.C:
 		}
 		m.mu.Lock()
-		hung := slices.ContainsFunc(m.all, func(s *site) bool { return s.watch.Status().Hung })
+		hung := slices.ContainsFunc(m.all, func(s *bay) bool { return s.watch.Status().Hung })
 		m.mu.Unlock()
 		if hung {
 			return false
@@ -266,11 +266,11 @@ func (m *Manager) change(edit func()) {
 func (m *Manager) save() {
 	m.saving.Lock()
 	defer m.saving.Unlock()
-	files := make([][]byte, len(m.sites))
+	files := make([][]byte, len(m.bays))
 	m.change(func() {
 		m.roster.Revision++
-		for i := range m.sites {
-			files[i] = m.roster.Encode(m.sites[i].Load().entry, m.node.Self.ID)
+		for i := range m.bays {
+			files[i] = m.roster.Encode(m.bays[i].Load().entry, m.node.Self.ID)
 		}
 	})
 	for i, content := range files {
@@ -282,8 +282,8 @@ func (m *Manager) save() {
 
 // AnyOut reports whether a directory is out of service, so that a volume which is not served may still be on this server.
 func (m *Manager) AnyOut() bool {
-	for i := range m.sites {
-		if s := m.sites[i].Load(); s.phase.Load() != serving && !s.remembered().Forgotten {
+	for i := range m.bays {
+		if s := m.bays[i].Load(); s.phase.Load() != serving && !s.remembered().Forgotten {
 			return true
 		}
 	}
@@ -295,7 +295,7 @@ func (m *Manager) List() []wire.Disk {
 	var all []wire.Disk
 	var given []*roster.Entry
 	for i, d := range m.store.Directories() {
-		s := m.sites[i].Load()
+		s := m.bays[i].Load()
 		all, given = append(all, s.describe(&d)), append(given, s.entry)
 	}
 	m.mu.Lock()

@@ -27,7 +27,7 @@ type mover struct {
 
 type job struct {
 	volume blob.VolumeID
-	to     *site
+	to     *bay
 	err    error // once done is closed
 	done   chan struct{}
 }
@@ -69,8 +69,8 @@ func (m *Manager) runMover(ctx context.Context) {
 				close(j.done)
 			}
 		}
-		for i := range m.sites {
-			if s := m.sites[i].Load(); s.isDraining() && s.phase.Load() != closed {
+		for i := range m.bays {
+			if s := m.bays[i].Load(); s.isDraining() && s.phase.Load() != closed {
 				s.noteStuck(s.empty(ctx))
 			}
 		}
@@ -78,8 +78,8 @@ func (m *Manager) runMover(ctx context.Context) {
 }
 
 // move moves a volume. It gives up when one of the two disks hangs, because the other disks may have volumes to move.
-func (m *Manager) move(ctx context.Context, v *replica.Volume, to *site) error {
-	from := router{m: m}.siteOf(v.Directory())
+func (m *Manager) move(ctx context.Context, v *replica.Volume, to *bay) error {
+	from := router{m: m}.bayOf(v.Directory())
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	result := make(chan error, 1)
@@ -107,7 +107,7 @@ func (m *Manager) move(ctx context.Context, v *replica.Volume, to *site) error {
 }
 
 // follow begins to move a volume, or reports how its move has ended.
-func (m *Manager) follow(id uint32, to *site) (done bool, err error) {
+func (m *Manager) follow(id uint32, to *bay) (done bool, err error) {
 	v, err := m.node.Volume(blob.VolumeID(id))
 	if err != nil {
 		return false, err
@@ -138,15 +138,15 @@ func (m *Manager) follow(id uint32, to *site) (done bool, err error) {
 	return true, nil
 }
 
-func (s *site) isDraining() bool {
+func (s *bay) isDraining() bool {
 	entry := s.remembered()
 	return entry.Draining && !entry.Forgotten
 }
 
-func (s *site) takesVolumes() bool { return s.phase.Load() == serving && !s.remembered().Draining }
+func (s *bay) takesVolumes() bool { return s.phase.Load() == serving && !s.remembered().Draining }
 
 // heldBytes returns what the volumes and shards of the directory take.
-func (s *site) heldBytes() (sum uint64) {
+func (s *bay) heldBytes() (sum uint64) {
 	for _, v := range s.m.node.Store.In(s.path) {
 		sum += uint64(v.StoredBytes())
 	}
@@ -158,35 +158,35 @@ func (s *site) heldBytes() (sum uint64) {
 
 // hasOldCopy reports whether the directory has a log of a volume that is served elsewhere. A drain leaves such logs on a disk that can't
 // be written. A move never overwrites them, because they may have blobs that the served copy lacks.
-func (s *site) hasOldCopy(v *replica.Volume) bool {
+func (s *bay) hasOldCopy(v *replica.Volume) bool {
 	_, err := s.files().Stat(storage.Files{Dir: s.path, Collection: v.Collection(), ID: v.ID()}.Base() + ".dat")
 	return err == nil
 }
 
 // targetFor returns the disk that a drain moves a volume to, nil for none.
-func (m *Manager) targetFor(v *replica.Volume, from *site) *site {
-	if to := m.emptiestOf(v.StoredBytes(), func(s *site) bool { return s != from && !s.hasOldCopy(v) }); to != nil {
+func (m *Manager) targetFor(v *replica.Volume, from *bay) *bay {
+	if to := m.emptiestOf(v.StoredBytes(), func(s *bay) bool { return s != from && !s.hasOldCopy(v) }); to != nil {
 		return to
 	}
 	return m.emptiest(from, v.StoredBytes()) // that move fails, and its error names the file that is in the way
 }
 
 // emptiest returns the other disk with the most free space, if so many bytes fit there.
-func (m *Manager) emptiest(from *site, bytes int64) *site {
-	return m.emptiestOf(bytes, func(s *site) bool { return s != from })
+func (m *Manager) emptiest(from *bay, bytes int64) *bay {
+	return m.emptiestOf(bytes, func(s *bay) bool { return s != from })
 }
 
-func (m *Manager) emptiestOf(bytes int64, eligible func(*site) bool) (best *site) {
+func (m *Manager) emptiestOf(bytes int64, eligible func(*bay) bool) (best *bay) {
 	most := uint64(bytes)
 	for i, d := range m.store.Directories() {
-		if s := m.sites[i].Load(); s.takesVolumes() && d.FreeSlots > 0 && d.SpareBytes >= most && eligible(s) {
+		if s := m.bays[i].Load(); s.takesVolumes() && d.FreeSlots > 0 && d.SpareBytes >= most && eligible(s) {
 			best, most = s, d.SpareBytes
 		}
 	}
 	return best
 }
 
-func (s *site) noteStuck(err error) {
+func (s *bay) noteStuck(err error) {
 	if err == nil || errors.Is(err, storage.ErrCompacting) || errors.Is(err, storage.ErrCompacted) || errors.Is(err, context.Canceled) {
 		s.stuck.Store(nil)
 		return
@@ -198,7 +198,7 @@ func (s *site) noteStuck(err error) {
 }
 
 // empty moves all volumes and shards to other disks, and then closes the directory. It returns the first error, but moves what it can.
-func (s *site) empty(ctx context.Context) (first error) {
+func (s *bay) empty(ctx context.Context) (first error) {
 	m := s.m
 	volumes := m.node.Store.In(s.path)
 	moved := len(volumes) > 0
@@ -225,7 +225,7 @@ func (s *site) empty(ctx context.Context) (first error) {
 	return s.retire()
 }
 
-func (s *site) moveShard(ctx context.Context, shard erasure.Status) error {
+func (s *bay) moveShard(ctx context.Context, shard erasure.Status) error {
 	to := s.m.emptiest(s, shard.Bytes)
 	if to == nil {
 		return fmt.Errorf("no other disk has space for %s", shard.ShardID)
@@ -237,7 +237,7 @@ func (s *site) moveShard(ctx context.Context, shard erasure.Status) error {
 }
 
 // retire closes a directory that is empty, so that its disk can be unmounted.
-func (s *site) retire() error {
+func (s *bay) retire() error {
 	m := s.m
 	entries, err := s.files().ReadDir(s.path)
 	if err != nil {
@@ -277,7 +277,7 @@ const slotWeight = 1 << 20
 
 // load is a disk as a plan changes it.
 type load struct {
-	site           *site
+	bay            *bay
 	held, capacity float64
 	spare          int64
 	slots          int
@@ -290,8 +290,8 @@ func (l *load) share(more float64) float64 { return (l.held + more) / l.capacity
 func (m *Manager) plan() (moves []wire.PlannedMove) {
 	var loads []*load
 	for i, d := range m.store.Directories() {
-		if s := m.sites[i].Load(); s.takesVolumes() {
-			l := &load{site: s, spare: int64(d.SpareBytes), slots: d.FreeSlots, volumes: m.node.Store.In(s.path)}
+		if s := m.bays[i].Load(); s.takesVolumes() {
+			l := &load{bay: s, spare: int64(d.SpareBytes), slots: d.FreeSlots, volumes: m.node.Store.In(s.path)}
 			slices.SortStableFunc(l.volumes, func(a, b *replica.Volume) int { return cmp.Compare(b.StoredBytes(), a.StoredBytes()) })
 			held := float64(s.heldBytes())
 			l.held, l.capacity = held+slotWeight*float64(len(l.volumes)), held+float64(d.SpareBytes)+1
@@ -317,7 +317,7 @@ func nextMove(loads []*load) (wire.PlannedMove, bool) {
 			i := slices.IndexFunc(from.volumes, func(v *replica.Volume) bool {
 				weight := float64(v.StoredBytes() + slotWeight)
 				return to.slots > 0 && v.StoredBytes() <= to.spare && to.share(0) < 0.9*from.share(0) && to.share(weight) <= 1.02*from.share(-weight) &&
-					!to.site.hasOldCopy(v)
+					!to.bay.hasOldCopy(v)
 			})
 			if i < 0 {
 				continue
@@ -326,7 +326,7 @@ func nextMove(loads []*load) (wire.PlannedMove, bool) {
 			weight := float64(v.StoredBytes() + slotWeight)
 			from.volumes, from.held = slices.Delete(from.volumes, i, i+1), from.held-weight
 			to.held, to.spare, to.slots = to.held+weight, to.spare-v.StoredBytes(), to.slots-1
-			return wire.PlannedMove{Volume: uint32(v.ID()), From: from.site.path, To: to.site.path}, true
+			return wire.PlannedMove{Volume: uint32(v.ID()), From: from.bay.path, To: to.bay.path}, true
 		}
 	}
 	return wire.PlannedMove{}, false

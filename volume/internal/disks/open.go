@@ -58,14 +58,14 @@ func (a *anchor) check(fsys vfs.FS, dir string) error {
 }
 
 // files returns the file system of the latest opening.
-func (s *site) files() vfs.FS { return s.m.view(router{s.m, s.fs.Load(), s.path}) }
+func (s *bay) files() vfs.FS { return s.m.view(router{s.m, s.fs.Load(), s.path}) }
 
 // maxLoads bounds the attempts of load.
 const maxLoads = 4
 
 // load opens the directory and its volumes. While the disk tries a bad sector of one volume, it counts as hung, and other volumes fail to
 // open. So the directory is then opened again, with that sector known.
-func (s *site) load() loaded {
+func (s *bay) load() loaded {
 	for attempt := 1; ; attempt++ {
 		hangs := s.watch.Hangs()
 		l := s.loadOnce()
@@ -85,7 +85,7 @@ func (s *site) load() loaded {
 }
 
 // loadOnce opens the directory and its volumes through a new file system.
-func (s *site) loadOnce() (l loaded) {
+func (s *bay) loadOnce() (l loaded) {
 	var own atomic.Pointer[anchor]
 	fsys := disk.NewFS(s.m.raw, s.watch, func() error { return own.Load().check(s.m.raw, s.path) })
 	s.fs.Store(fsys)
@@ -124,8 +124,8 @@ const sectorPatience = 24
 
 // awaitFirst waits for the first opening, unless the disk hangs. Then the server starts without the directory.
 // A server can't start without its only directory, and its next start would meet the same bad sector. So it waits much longer.
-func (s *site) awaitFirst() loaded {
-	patient := len(s.m.sites) == 1
+func (s *bay) awaitFirst() loaded {
+	patient := len(s.m.bays) == 1
 	patience := time.NewTimer(0)
 	defer patience.Stop()
 	for {
@@ -148,7 +148,7 @@ func (s *site) awaitFirst() loaded {
 }
 
 // admitLate serves a directory that was opened while the server runs.
-func (s *site) admitLate(l loaded) {
+func (s *bay) admitLate(l loaded) {
 	m := s.m
 	s.admitting.Store(true)
 	defer s.admitting.Store(false)
@@ -182,11 +182,11 @@ func (s *site) admitLate(l loaded) {
 }
 
 // admit serves the volumes and shards of a directory that has entered the store.
-func (s *site) admit(l loaded) error {
+func (s *bay) admit(l loaded) error {
 	m := s.m
 	// A tie between two copies is what a crash during a move leaves. The move is not undone.
 	passed, err := m.node.Store.Admit(l.listing, l.readOnly != nil, func(served *storage.Volume) bool {
-		other := router{m: m}.siteOf(served.Directory())
+		other := router{m: m}.bayOf(served.Directory())
 		return other.remembered().Draining || other.phase.Load() != serving
 	})
 	for _, v := range passed {
@@ -196,7 +196,7 @@ func (s *site) admit(l loaded) error {
 		}
 		m.node.Log.Error("volume is here twice: only the newer copy is served", "volume", v.ID(), "served", served, "ignored", v.Directory())
 		_ = v.Close() // nobody has written to it
-		if at := (router{m: m}).siteOf(v.Directory()); at.ours.Load() {
+		if at := (router{m: m}).bayOf(v.Directory()); at.ours.Load() {
 			m.change(func() { at.passed = append(at.passed, v) })
 		}
 	}
@@ -211,7 +211,7 @@ func (s *site) admit(l loaded) error {
 }
 
 // probe is the probe of the watch.
-func (s *site) probe(depth disk.Depth) error {
+func (s *bay) probe(depth disk.Depth) error {
 	err := s.examine(depth)
 	status := disk.Status{State: disk.ProbeState(err)}
 	if status.State != disk.OK {
@@ -224,7 +224,7 @@ func (s *site) probe(depth disk.Depth) error {
 	return err
 }
 
-func (s *site) examine(depth disk.Depth) error {
+func (s *bay) examine(depth disk.Depth) error {
 	raw, entry := s.m.raw, s.remembered()
 	if entry.Forgotten || s.phase.Load() == replaced {
 		return nil // the operator may be unmounting it

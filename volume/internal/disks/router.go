@@ -18,11 +18,11 @@ type router struct {
 	ownPath string
 }
 
-// siteOf returns the site of a directory or of a file in it, nil for any other path.
-func (r router) siteOf(name string) (found *site) {
+// bayOf returns the bay of a directory or of a file in it, nil for any other path.
+func (r router) bayOf(name string) (found *bay) {
 	name = path.Clean(name)
-	for i := range r.m.sites {
-		switch s := r.m.sites[i].Load(); s.path {
+	for i := range r.m.bays {
+		switch s := r.m.bays[i].Load(); s.path {
 		case name:
 			return s
 		case path.Dir(name):
@@ -33,7 +33,7 @@ func (r router) siteOf(name string) (found *site) {
 }
 
 func (r router) of(name string) vfs.FS {
-	switch s := r.siteOf(name); {
+	switch s := r.bayOf(name); {
 	case s == nil:
 		return r.m.raw
 	case s.path == r.ownPath:
@@ -46,7 +46,7 @@ func (r router) of(name string) vfs.FS {
 // Stat takes another directory that can't be read for empty. A view looks for SeaweedFS's shards everywhere, and a broken disk must not
 // keep the volumes of other disks from opening.
 func (r router) Stat(name string) (fs.FileInfo, error) {
-	s := r.siteOf(name)
+	s := r.bayOf(name)
 	if s == nil || r.own == nil || s.path == r.ownPath {
 		return r.of(name).Stat(name)
 	}

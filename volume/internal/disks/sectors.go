@@ -22,13 +22,13 @@ const sectorsName = ".weed.sectors"
 type sectorCount struct {
 	recall  sync.Once
 	earlier atomic.Uint64 // of earlier processes
-	saved   uint64        // of this process; only the site's goroutine uses it
+	saved   uint64        // of this process; only the bay's goroutine uses it
 }
 
-func (s *site) badSectors() uint64 { return s.sectors.earlier.Load() + s.watch.BadSectors() }
+func (s *bay) badSectors() uint64 { return s.sectors.earlier.Load() + s.watch.BadSectors() }
 
 // recallSectors reads the file when the directory is first opened. A damaged file counts from 0 again.
-func (s *site) recallSectors() {
+func (s *bay) recallSectors() {
 	s.sectors.recall.Do(func() {
 		f, err := s.fs.Load().OpenFile(path.Join(s.path, sectorsName), os.O_RDONLY, 0)
 		if err != nil {
@@ -44,7 +44,7 @@ func (s *site) recallSectors() {
 }
 
 // saveSectors writes the file if the count has grown. After an error the next call tries again.
-func (s *site) saveSectors() {
+func (s *bay) saveSectors() {
 	count := s.watch.BadSectors()
 	if count == s.sectors.saved || s.phase.Load() != serving || !s.watch.Status().State.Writable() {
 		return
@@ -57,8 +57,8 @@ func (s *site) saveSectors() {
 
 // OldLogs implements core.Node.OldLogs.
 func (m *Manager) OldLogs(id blob.VolumeID) (logs []vfs.File) {
-	for i := range m.sites {
-		s := m.sites[i].Load()
+	for i := range m.bays {
+		s := m.bays[i].Load()
 		var passed []*storage.Volume
 		m.change(func() { passed = slices.Clone(s.passed) })
 		for _, old := range slices.DeleteFunc(passed, func(v *storage.Volume) bool { return v.ID() != id }) {

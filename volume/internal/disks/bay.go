@@ -19,16 +19,16 @@ import (
 	"weed/storage"
 )
 
-// The phases of a site.
+// The phases of a bay.
 const (
 	closed   = iota // the directory is not open. It is opened when its disk works, unless it is forgotten
 	serving         // it takes reads and writes
 	crippled        // its disk is broken. It serves reads of last copies and of shards
-	replaced        // another site has its path
+	replaced        // another bay has its path
 )
 
-// site is one disk at one path of -dir.
-type site struct {
+// bay is one disk at one path of -dir.
+type bay struct {
 	m        *Manager
 	n        int // ordinal of the directory
 	path     string
@@ -62,9 +62,9 @@ type site struct {
 	mu sync.Mutex // held while the phase changes
 }
 
-// addSite puts a new site at an ordinal, and begins to watch it. A site with a fault is not opened before a probe has succeeded.
-func (m *Manager) addSite(n int, entry *roster.Entry, fault error) *site {
-	s := &site{m: m, n: n, path: path.Clean(m.cfg.Dirs[n].Path), entry: entry, loading: make(chan loaded)}
+// addBay puts a new bay at an ordinal, and begins to watch it. A bay with a fault is not opened before a probe has succeeded.
+func (m *Manager) addBay(n int, entry *roster.Entry, fault error) *bay {
+	s := &bay{m: m, n: n, path: path.Clean(m.cfg.Dirs[n].Path), entry: entry, loading: make(chan loaded)}
 	s.watch = disk.NewWatch(disk.Config{Probe: s.probe, Progress: disk.DeviceProgress(s.path), Idle: disk.DeviceIdle(s.path), HungAfter: m.cfg.HungAfter})
 	s.turns = iosched.New(s.watch.Busy)
 	unopened := disk.NewFS(m.raw, s.watch, func() error { return nil })
@@ -75,14 +75,14 @@ func (m *Manager) addSite(n int, entry *roster.Entry, fault error) *site {
 		s.fail(fault)
 	}
 	m.change(func() { m.all = append(m.all, s) })
-	m.sites[n].Store(s)
+	m.bays[n].Store(s)
 	m.watches.Go(func() { s.watch.Run(m.watching) })
 	return s
 }
 
 // Turn implements core.Node.Turn.
 func (m *Manager) Turn(ctx context.Context, dir string, class iosched.Class, bytes int) error {
-	if s := (router{m: m}).siteOf(dir); s != nil {
+	if s := (router{m: m}).bayOf(dir); s != nil {
 		return s.turns.Wait(ctx, class, bytes)
 	}
 	return ctx.Err()
@@ -90,7 +90,7 @@ func (m *Manager) Turn(ctx context.Context, dir string, class iosched.Class, byt
 
 // Runs implements core.Node.Runs.
 func (m *Manager) Runs(ctx context.Context, dir string, class iosched.Class) vfs.Runs {
-	s := (router{m: m}).siteOf(dir)
+	s := (router{m: m}).bayOf(dir)
 	if s == nil {
 		return vfs.InTurns(func(int) error { return ctx.Err() })
 	}
@@ -99,13 +99,13 @@ func (m *Manager) Runs(ctx context.Context, dir string, class iosched.Class) vfs
 	}
 }
 
-func (s *site) remembered() (e roster.Entry) {
+func (s *bay) remembered() (e roster.Entry) {
 	s.m.change(func() { e = *s.entry })
 	return e
 }
 
 // fail notes an error that concerns the whole directory.
-func (s *site) fail(err error) {
+func (s *bay) fail(err error) {
 	status := &disk.Status{State: disk.ProbeState(err), Reason: err.Error()}
 	if status.State == disk.OK { // the process lacks something, and the directory is closed all the same
 		status.State = disk.Failed
@@ -116,7 +116,7 @@ func (s *site) fail(err error) {
 }
 
 // use returns what the store may do in the directory.
-func (s *site) use(readOnly bool) storage.DirectoryUse {
+func (s *bay) use(readOnly bool) storage.DirectoryUse {
 	switch {
 	case readOnly:
 		return storage.UseReads
@@ -126,8 +126,8 @@ func (s *site) use(readOnly bool) storage.DirectoryUse {
 	return storage.UseAll
 }
 
-// keep is the goroutine of the site. It may get stuck in its own disk while it opens the directory, and in no other.
-func (s *site) keep() {
+// keep is the goroutine of the bay. It may get stuck in its own disk while it opens the directory, and in no other.
+func (s *bay) keep() {
 	m, first := s.m, loaded{}
 	if verdict := s.verdict.Load(); s.remembered().Forgotten {
 		first.err = errForgotten(s.path)
@@ -164,7 +164,7 @@ func (s *site) keep() {
 }
 
 // step brings the phase in line with the state of the disk. It reports whether the directory is to be opened now.
-func (s *site) step() (open bool) {
+func (s *bay) step() (open bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	status, verdict := s.watch.Status(), *s.verdict.Load()
@@ -197,7 +197,7 @@ func (s *site) step() (open bool) {
 func isReadable(s disk.State) bool { return s != disk.Failed && s != disk.Missing }
 
 // cripple stops all writes to the directory. s.mu is held.
-func (s *site) cripple(why disk.Status) {
+func (s *bay) cripple(why disk.Status) {
 	if !why.State.Broken() { // it is over already
 		why = disk.Status{State: disk.Failed, Reason: "its files are being opened again"}
 	}
@@ -209,7 +209,7 @@ func (s *site) cripple(why disk.Status) {
 }
 
 // disable is the part of cripple that a read-only opening needs too. s.mu is held.
-func (s *site) disable() {
+func (s *bay) disable() {
 	s.fs.Load().Fence(storage.ErrReadOnly)
 	s.m.store.SetUse(s.n, storage.UseReads)
 	s.phase.Store(crippled)
@@ -218,7 +218,7 @@ func (s *site) disable() {
 }
 
 // close takes everything of the directory out of service, and unlocks it. It does not wait for the disk. s.mu is held.
-func (s *site) close() {
+func (s *bay) close() {
 	s.fs.Load().Fence(storage.ErrReadOnly)
 	s.m.store.SetUse(s.n, storage.UseReads)
 	s.phase.Store(closed)
@@ -231,7 +231,7 @@ func (s *site) close() {
 	s.m.node.Changed()
 }
 
-func (s *site) evictAll() {
+func (s *bay) evictAll() {
 	volumes := s.m.node.Store.In(s.path)
 	for _, v := range volumes {
 		s.m.node.Store.Evict(v)
@@ -240,7 +240,7 @@ func (s *site) evictAll() {
 }
 
 // closeLater closes evicted volumes. One goroutine closes them all, because it may get stuck.
-func (s *site) closeLater(volumes []*replica.Volume) {
+func (s *bay) closeLater(volumes []*replica.Volume) {
 	if len(volumes) == 0 {
 		return
 	}
@@ -257,7 +257,7 @@ func (s *site) closeLater(volumes []*replica.Volume) {
 }
 
 // dropSuperseded removes the old copies that were rebuilt in another directory, or moved there, while this disk was broken. s.mu is held.
-func (s *site) dropSuperseded() {
+func (s *bay) dropSuperseded() {
 	var passed []*storage.Volume
 	s.m.change(func() { passed = slices.Clone(s.passed) })
 	for _, old := range passed {
@@ -279,13 +279,13 @@ func leftoverOf(v *storage.Volume) roster.Leftover {
 }
 
 // wasMovedTo reports whether an old copy is unchanged since a move has copied it, and the served copy has no known damage.
-func (s *site) wasMovedTo(old *storage.Volume, served *replica.Volume) bool {
+func (s *bay) wasMovedTo(old *storage.Volume, served *replica.Volume) bool {
 	return slices.Contains(s.remembered().Left, leftoverOf(old)) && served.Collection() == old.Collection() && !served.LostEnd() && !served.HasMarks() &&
 		served.ReadOnly()&(storage.CauseDamaged|storage.CauseDisk) == 0
 }
 
 // describe returns the directory as heartbeats show it.
-func (s *site) describe(d *storage.DirectoryStatus) wire.Disk {
+func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 	entry, status := s.remembered(), s.watch.Status()
 	if broken := s.broken.Load(); s.phase.Load() != serving && !status.State.Broken() && broken != nil {
 		status = *broken // until it is open again

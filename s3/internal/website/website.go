@@ -1,9 +1,9 @@
-// Package site serves buckets as static websites: index and error documents, routing rules and redirects.
+// Package website serves buckets as static websites: index and error documents, routing rules and redirects.
 //
 // Every client is anonymous, whatever it sends, and each object is judged like an anonymous S3 GET of its key. The query is
 // never parsed, so no request reaches a version, a tag or a listing. Only the bucket's owner and the writers of its objects can
 // name another host in a redirect.
-package site
+package website
 
 import (
 	"cmp"
@@ -24,7 +24,7 @@ import (
 	"weed/s3/xmlbody"
 )
 
-// Handler serves the sites of a gateway.
+// Handler serves the websites of a gateway.
 type Handler struct {
 	Buckets   *objects.Buckets
 	Settings  *settings.Cache
