@@ -160,7 +160,7 @@ var floors = []floor{
 	s3Handlers("config"),
 	s3Handlers("object", "read", "write"),
 	s3Handlers("multipart", "write"),
-	s3Handlers("site", "read"),
+	s3Handlers("website", "read"),
 	{packages: "s3", may: []string{"s3/...", "filer/objects", "filer/codec", "filer/store/...", "client/...", "internal/..."}},
 	{packages: "s3/...", may: []string{"s3/...", "client/...", "internal/..."}},
 	{packages: "cmd/...", may: []string{"..."}},
