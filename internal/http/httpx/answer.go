@@ -3,7 +3,6 @@ package httpx
 import (
 	"bytes"
 	"encoding/json"
-	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -11,7 +10,6 @@ import (
 	"unsafe"
 
 	"github.com/valyala/fasthttp"
-	"github.com/valyala/fasthttp/fasthttpadaptor"
 )
 
 const mimeJSON = "application/json"
@@ -125,9 +123,6 @@ func printable(b []byte) string {
 	}
 	return strings.ToValidUTF8(string(b), "?")
 }
-
-// Std serves a cold page (metrics, profiles) with a handler of the standard library.
-func Std(h http.Handler) fasthttp.RequestHandler { return fasthttpadaptor.NewFastHTTPHandler(h) }
 
 // View gives bytes of a request the type string without a copy. The result lives as long as the request: clone it to keep it.
 func View(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

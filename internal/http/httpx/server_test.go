@@ -256,6 +256,8 @@ func TestStd(t *testing.T) {
 	if r := dial(t, s.addr).send(get).read("GET").want(t, 200); r.body != "std /x" {
 		t.Errorf("body %q", r.body)
 	}
+	// The response must not wait for the rest of a large body, which would then be in memory.
+	dial(t, s.addr).send(put(1<<30)+strings.Repeat("x", 16<<10)).read("PUT").want(t, 200)
 }
 
 // TestStopWaitsForNoHead: a server that ends answers what has come, and waits for nothing else.
