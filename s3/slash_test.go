@@ -80,3 +80,13 @@ func TestSlashSettingIsRefusedWhileKeysHaveASlash(t *testing.T) {
 	g.as(rootKey, "DELETE", "/bkt//hidden", "").want(204, "")
 	set(dropSlash).want(400, "/hidden")
 }
+
+func TestDroppedSlashDisablesNoDeny(t *testing.T) {
+	g := startRaised(t, Config{})
+	g.setPolicy("Deny s3:GetObject bkt//private/*")
+	policy := g.as(rootKey, "GET", "/bkt?policy", "").want(200, "").body
+	g.as(rootKey, "PUT", "/bkt?leading-slash", dropSlash).want(400, "one slash")
+	g.setPolicy("Deny s3:GetObject bkt/private/*")
+	g.as(rootKey, "PUT", "/bkt?leading-slash", dropSlash).want(200, "")
+	g.as(rootKey, "PUT", "/bkt?policy", policy).want(400, "one slash")
+}

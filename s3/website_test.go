@@ -16,8 +16,8 @@ import (
 	"weed/s3/xmlbody"
 )
 
-// website is a gateway whose bucket "bkt" has some pages, and is served at bkt.sites.test.
-type website struct {
+// websiteGateway is a gateway whose bucket "bkt" has some pages, and is served at bkt.sites.test.
+type websiteGateway struct {
 	*gateway
 	port *gateway // sends requests to the port for websites
 }
@@ -28,14 +28,14 @@ const (
 	publicAll = "Allow s3:GetObject bkt/*"
 )
 
-func startWebsite(t *testing.T, cfg Config) *website {
+func startWebsite(t *testing.T, cfg Config) *websiteGateway {
 	t.Helper()
 	ln, err := httpx.Listen("127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	cfg.Website.Domains = []string{"sites.test"}
-	w := &website{gateway: startWith(t, cfg, func(s *Server) { s.websiteListener = ln }), port: &gateway{t: t, host: ln.Addr().String()}}
+	w := &websiteGateway{gateway: startWith(t, cfg, func(s *Server) { s.websiteListener = ln }), port: &gateway{t: t, host: ln.Addr().String()}}
 	w.port.client.DisableCompression = true
 	t.Cleanup(w.port.client.CloseIdleConnections)
 	w.as(rootKey, "PUT", "/bkt?website", siteDocument(siteIndex)).want(409, "run store.upgrade")
@@ -54,7 +54,7 @@ func siteDocument(inner string) string {
 	return "<WebsiteConfiguration>" + inner + "</WebsiteConfiguration>"
 }
 
-func (w *website) configure(inner string) {
+func (w *websiteGateway) configure(inner string) {
 	w.t.Helper()
 	w.as(rootKey, "PUT", "/bkt?website", siteDocument(inner)).want(200, "")
 }
@@ -63,20 +63,20 @@ func routingRules(rules ...string) string {
 	return "<RoutingRules><RoutingRule>" + strings.Join(rules, "</RoutingRule><RoutingRule>") + "</RoutingRule></RoutingRules>"
 }
 
-func (w *website) visit(method, host, target string, fields ...string) *answer {
+func (w *websiteGateway) visit(method, host, target string, fields ...string) *answer {
 	w.t.Helper()
 	h := w.port.sign(nobody, method, target, "", fields...)
 	h.Host = host
 	return w.port.send(h, "")
 }
 
-func (w *website) get(target string, fields ...string) *answer {
+func (w *websiteGateway) get(target string, fields ...string) *answer {
 	w.t.Helper()
 	return w.visit("GET", "bkt.sites.test", target, fields...)
 }
 
 // raw sends a path that Go's client would escape.
-func (w *website) raw(path string) *answer {
+func (w *websiteGateway) raw(path string) *answer {
 	w.t.Helper()
 	_, next := w.port.dial(&request.Head{Method: "GET", Host: "bkt.sites.test", Path: path})
 	return next()

@@ -15,7 +15,7 @@ import (
 // A gateway turns a client's key into the stored key with KeyFor. No request could reach a stored key with a slash, so such a bucket has none.
 
 // ErrSlash says that a key with a leading slash and the setting DropsSlash exclude each other. Nothing has changed.
-var ErrSlash = errors.New("a bucket that drops the leading slash can't have a key that begins with a slash")
+var ErrSlash = errors.New("a bucket that drops the leading slash can't store a key that begins with a slash, or has nothing else")
 
 // KeyFor returns the key that is used in this bucket for a client's key. A key of nothing but slashes stays as it is, because the
 // empty key would name the bucket.
@@ -100,7 +100,7 @@ func (m *mutation) checkSlash() error {
 	for i := range m.change.Edits {
 		e := &m.change.Edits[i]
 		if e.Do == store.Write && strings.HasPrefix(e.Name.Key, "/") && (e.Set == store.Objects || e.Set == store.History || e.Set == store.Uploads) {
-			return fmt.Errorf("%w: %.200q", ErrSlash, e.Name.Key)
+			return fmt.Errorf("%w: %.200q. Use another key or bucket, or run weed bucket slash -keep", ErrSlash, e.Name.Key)
 		}
 	}
 	return nil

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 
 	"weed/filer/objects"
 	"weed/internal/bucket/acl"
@@ -54,7 +55,20 @@ func (h *Handlers) putBucketPolicy(c *call.Request) error {
 	if c.In.Public.BlockPolicy && policy.IsPublic() {
 		return s3err.AccessDenied.Because("The bucket's public access block refuses policies that allow public access.")
 	}
+	if c.In.DropsSlash {
+		if err := checkNoSlashedResource(string(text), c.Bucket); err != nil {
+			return err
+		}
+	}
 	return h.configure(c, settings.Policy, string(text), http.StatusNoContent)
+}
+
+// checkNoSlashedResource refuses a policy about keys with a leading slash. In a bucket that drops the slash, such a Deny would protect nothing.
+func checkNoSlashedResource(policy, bucket string) error {
+	if strings.Contains(strings.ReplaceAll(policy, `\/`, "/"), ":::"+bucket+"//") {
+		return s3err.InvalidRequest.Because("The policy of a bucket that drops the leading slash can't name %s//…, because no key would match: write one slash.", bucket)
+	}
+	return nil
 }
 
 func (h *Handlers) deleteBucketPolicy(c *call.Request) error {

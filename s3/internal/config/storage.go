@@ -8,6 +8,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
 	"weed/s3/internal/call"
+	"weed/s3/internal/settings"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
 )
@@ -118,6 +119,9 @@ func getLeadingSlash(c *call.Request) error {
 
 func (h *Handlers) putLeadingSlash(c *call.Request) error {
 	asked, err := call.Parse(c, xmlbody.ReadLeadingSlash)
+	if err == nil && asked.Drop {
+		err = checkNoSlashedResource(c.In.Settings[settings.Policy], c.Bucket)
+	}
 	if err != nil {
 		return err
 	}
