@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -39,6 +40,8 @@ func normalise(root *cobra.Command, args []string, notes io.Writer) (*cobra.Comm
 		for _, note := range line.Notes {
 			fmt.Fprintf(notes, "weed server: %s\n", note)
 		}
+	} else if slices.Equal(args, []string{"server"}) && os.Getenv("MINIO_VOLUMES") != "" { // this line has always meant ./data
+		fmt.Fprintln(notes, "weed server: MINIO_VOLUMES is not used: give its directories as arguments, or add --address :9000")
 	}
 	return cli.Normalise(root, args)
 }

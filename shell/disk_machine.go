@@ -28,10 +28,11 @@ func (c *oneDisk) onMachine(ctx context.Context, e *Env) (wire.ServerDisk, bool)
 
 func (c *oneDisk) isDrainedOnMachine(ctx context.Context, e *Env) bool {
 	d, own := c.onMachine(ctx, e)
-	if !own || d.IsBroken() || d.Volumes+d.Shards > 0 {
-		return false
-	}
-	o, _ := e.Client.Overview(ctx) // without it the volume server decides
+	return own && !d.IsBroken() && d.Volumes+d.Shards == 0 && c.isDraining(ctx, e)
+}
+
+func (c *oneDisk) isDraining(ctx context.Context, e *Env) bool {
+	o, _ := e.Client.Overview(ctx) // without it no drain is known
 	return slices.ContainsFunc(o.Servers, func(s wire.ServerOverview) bool { return s.Address == c.server && s.Draining })
 }
 
@@ -55,8 +56,12 @@ func (c *diskDrain) drainServer(ctx context.Context, e *Env) error {
 // startRebuild puts a disk to use that has just been accepted.
 func (c *diskReplace) startRebuild(ctx context.Context, e *Env) error {
 	if _, own := c.onMachine(ctx, e); own { // the drain of the old disk must not keep the new disk empty
+		wasDrained := c.isDraining(ctx, e)
 		if _, err := e.Client.DrainServer(ctx, c.server, true); err != nil {
 			return explain(err)
+		}
+		if wasDrained {
+			fmt.Fprintf(e.Err, "The drain of %s has ended, so the disk at that path takes data again.\n", c.dir)
 		}
 	}
 	backlog, err := e.Client.ReplicateAll(ctx)

@@ -82,6 +82,12 @@ func TestKeyIsFoundAndNotPrinted(t *testing.T) {
 	}
 }
 
+func TestShortPasswordIsRefused(t *testing.T) {
+	if _, err := translate("", "server /data", "MINIO_ROOT_USER=app MINIO_ROOT_PASSWORD=7-bytes"); err == nil || !strings.Contains(err.Error(), "at least 8") {
+		t.Errorf("got %v", err)
+	}
+}
+
 func FuzzTranslate(f *testing.F) {
 	f.Add(`server /data --console-address ":9001"`, "MINIO_DOMAIN=a")
 	f.Add("minio server http://a{1...4}/b -S", "MINIO_DEFAULT_BUCKETS=a:b;c")

@@ -15,7 +15,7 @@ import (
 
 // refused are the variables, by their beginnings, that ask for a protection or a delivery which weed would not give.
 var refused = []struct{ prefix, instead string }{
-	{"MINIO_KMS_", "weed keeps the keys for encryption itself, sealed with its secret: see docs/encryption.md"},
+	{"MINIO_KMS_", "weed keeps the keys for encryption itself, sealed with its secret: see docs/reference/encryption.md"},
 	{"MINIO_IDENTITY_OPENID_", "use oidc.set in weed shell"},
 	{"MINIO_IDENTITY_", "weed has its own users, and OpenID Connect"},
 	{"MINIO_POLICY_", "weed evaluates policies itself"},
@@ -76,6 +76,8 @@ func (f *form) readVariables() error {
 	return nil
 }
 
+const minPasswordBytes = 8
+
 // readKey finds the root user in Docker's secrets, or under the names that older releases of MinIO used. Without one, the server creates a key.
 func (f *form) readKey() (err error) {
 	if f.process.Foreign { // only its ports are wanted
@@ -89,6 +91,9 @@ func (f *form) readKey() (err error) {
 		}
 		if (f.Key[0] == "") != (f.Key[1] == "") {
 			return fmt.Errorf("give both %s and %s: weed has no default user and no default password", names[0], names[1])
+		}
+		if f.Key[0] != "" && len(f.Key[1]) < minPasswordBytes {
+			return fmt.Errorf("%s needs at least %d characters, as in MinIO", names[1], minPasswordBytes)
 		}
 		if f.Key[0] != "" {
 			break

@@ -34,7 +34,8 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 	if err != nil {
 		return err
 	}
-	child.SetName("weed-" + me.Role() + " " + filepath.Base(p.pathAt(me.Ordinal)))
+	role, _, _ := strings.Cut(me.Role(), " ") // the kernel keeps 15 bytes of a name
+	child.SetName("weed-" + role + " " + filepath.Base(p.pathAt(me.Ordinal)))
 	if err := diskset.Check(p.pathAt(me.Ordinal), me.Disk); err != nil {
 		return err
 	}

@@ -81,7 +81,11 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 		return false, fmt.Errorf("record the states of the volumes on %s: %w", hb.URL, err)
 	}
 	if out.Joined {
-		rg.term.Log.Info("volume server joined", "server", out.At.URL, "publicUrl", out.At.PublicURL,
+		log := rg.term.Log.Info
+		if hb.Machine != "" && len(hb.Volumes) == 0 { // a line for each empty disk would bury the addresses at a first start
+			log = rg.term.Log.Debug
+		}
+		log("volume server joined", "server", out.At.URL, "publicUrl", out.At.PublicURL,
 			"dataCenter", out.At.DataCenter, "rack", out.At.Rack, "slots", hb.Max, "volumes", len(hb.Volumes))
 		rg.warnOfSharing(out.At)
 		rg.to.Allocate.Welcome(out.At)
