@@ -82,13 +82,16 @@ func TestSlowCopyOverHTTP10(t *testing.T) {
 func TestCopyOfAClientThatLeft(t *testing.T) {
 	g := start(t, Config{SlowAfter: time.Millisecond})
 	g.as(rootKey, "PUT", "/bkt/k", "content").want(200, "")
-	ended := make(chan struct{})
+	begun, ended := make(chan struct{}), make(chan struct{})
 	g.blobs.before(func(ctx context.Context) error {
+		close(begun)
 		<-ctx.Done()
 		close(ended)
 		return ctx.Err()
 	})
-	_ = g.open(g.sign(rootKey, "PUT", "/bkt/copy", "", "x-amz-copy-source: bkt/k"), "").Body.Close()
+	response := g.open(g.sign(rootKey, "PUT", "/bkt/copy", "", "x-amz-copy-source: bkt/k"), "")
+	<-begun // a copy whose client leaves earlier never opens its source
+	_ = response.Body.Close()
 	<-ended
 	g.blobs.before(nil)
 	g.holds("/bkt/copy", "")
