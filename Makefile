@@ -112,6 +112,22 @@ packages-test: ARCHITECTURES = $(shell $(GO) env GOARCH)
 packages-test: packages $(RELEASE_BINARIES) ## [Releases] try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
 	deploy/test.sh dist $(CACHE) $(RELEASES)
 
+VM_IMAGE ?= $(CACHE)/vm-image
+LAST_PACKAGES := $(CACHE)/packages-$(lastword $(RELEASES))
+
+.PHONY: vm-test
+vm-test: ARCHITECTURES = amd64
+vm-test: packages $(LAST_PACKAGES) $(VM_IMAGE)/root.img ## [Releases] follow the guide under a real systemd and Docker, with pulled disks and a power cut; needs what deploy/vm/README.md names
+	VM_IMAGE=$(VM_IMAGE) deploy/vm/test.sh dist $(LAST_PACKAGES)
+
+$(VM_IMAGE)/root.img: deploy/vm/build.sh
+	VM_IMAGE=$(VM_IMAGE) $<
+
+$(LAST_PACKAGES): | $(NFPM)
+	source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; git clone -q --no-checkout . "$$source"; \
+	git -C "$$source" checkout -q $(lastword $(shell tail -n1 $(RELEASE_LIST))); \
+	"$$source"/deploy/packages.sh $(NFPM) "$$source"/dist amd64; mv "$$source"/dist $@
+
 .PHONY: releases-test
 releases-test: $(RELEASE_BINARIES) ## [Releases] run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
 	$(GO) test $(LONG) -count=1 -v -timeout=30m -run='Release|^TestSurviveIsRaised' ./internal/test/testcluster
@@ -238,8 +254,8 @@ bench: build ## [Everyday] measure CPU per request, rates and memory against the
 STORES := $(CACHE)/stores
 
 .PHONY: performance
-performance: build $(STORES)/bin/minio ## [Speed] measure on an idle machine, and write the tables of docs/performance.md and the README; needs root, wrk and PostgreSQL
-	$(GO) run ./tools/bench -pages=docs/performance.md,README.md -duration=1s -rounds=5 -names=1000000 \
+performance: build $(STORES)/bin/minio ## [Speed] measure on an idle machine, and write the tables of docs/reference/performance.md and the README's chart; needs root, wrk and PostgreSQL
+	$(GO) run ./tools/bench -page=docs/reference/performance.md -duration=1s -rounds=5 -names=1000000 \
 		-minio=$(STORES)/bin/minio -garage=$(STORES)/bin/garage -seaweedfs=$(STORES)/bin/weed $(BENCHFLAGS)
 
 .PHONY: stores

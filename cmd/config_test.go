@@ -111,7 +111,7 @@ func TestEveryFlagHasItsVariable(t *testing.T) {
 
 // TestManualsFile reads the example of the manual.
 func TestManualsFile(t *testing.T) {
-	page, err := os.ReadFile("../docs/configuration.md")
+	page, err := os.ReadFile("../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

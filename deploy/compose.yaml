@@ -1,5 +1,5 @@
 # A cluster of three equal servers. Any one of them may be lost, with its volume.
-# docs/install.md says how to start it. All ports ask for a key, and are published on loopback only.
+# docs/reference/install.md says how to start it. All ports ask for a key, and are published on loopback only.
 #
 # An earlier file had seven services, the project name "weed" and the variable WEED_SECRET. This file can't use their volumes. Its own
 # variable keeps it from starting empty in their place, and its own name keeps "docker compose down" away from them.
@@ -9,7 +9,7 @@ x-server: &server
   image: ${WEED_IMAGE:?name the image that docker load has printed}
   pull_policy: never
   environment:
-    WEED_SECRET: ${WEED_CLUSTER_SECRET:?see docs/install.md. If you ran the compose file with seven services, go back to it. This file would start without your data}
+    WEED_SECRET: ${WEED_CLUSTER_SECRET:?see docs/reference/install.md. If you ran the compose file with seven services, go back to it. This file would start without your data}
   restart: unless-stopped
   stop_grace_period: 90s # running requests may finish
   # The image has the same check, but not every container engine reads it from there.

@@ -30,7 +30,7 @@ func commands(t *testing.T, page string) (blocks [][]string) {
 	return blocks
 }
 
-// TestExamples runs the curl and weed commands of docs/files-and-blobs.md on a store of the test, with its ports and fids.
+// TestExamples runs the curl and weed commands of docs/reference/files-and-blobs.md on a store of the test, with its ports and fids.
 func TestExamples(t *testing.T) {
 	needs(t, "make", "curl", "bash")
 	dir := t.TempDir()
@@ -58,7 +58,7 @@ func TestExamples(t *testing.T) {
 		"curl http://localhost:8888/foo/hello.txt": "hello weed!\n",
 	}
 	volume, key, ran := "", "", 0
-	for _, block := range commands(t, "docs/files-and-blobs.md") {
+	for _, block := range commands(t, "docs/reference/files-and-blobs.md") {
 		if block[0] == "./weed server -dir=./data -filer=true" {
 			block = block[1:]
 		}
@@ -86,7 +86,7 @@ func TestExamples(t *testing.T) {
 		}
 	}
 	if ran < 15 {
-		t.Errorf("docs/files-and-blobs.md has %d examples", ran)
+		t.Errorf("docs/reference/files-and-blobs.md has %d examples", ran)
 	}
 }
 
@@ -116,11 +116,11 @@ func main() {
 }
 `
 
-// TestModule makes another module with the lines of docs/files-and-blobs.md, offline, and runs a program there.
+// TestModule makes another module with the lines of docs/reference/files-and-blobs.md, offline, and runs a program there.
 func TestModule(t *testing.T) {
 	needs(t, "make", "curl", "bash")
 	var lines []string
-	for _, block := range commands(t, "docs/files-and-blobs.md") {
+	for _, block := range commands(t, "docs/reference/files-and-blobs.md") {
 		if strings.HasPrefix(block[0], "go mod init ") {
 			lines = block
 		}

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains these values.
+# docs/reference/kubernetes.md explains these values.
 
 # 1, or 3 and more. The first three pods keep the metadata. Further pods add space and bandwidth.
 replicas: 1
@@ -19,7 +19,7 @@ persistence:
   size: 10Gi
   storageClass: ""
 
-# How many volumes of a single pod, or how many pods, may fail at the same moment: see docs/redundancy.md. 1 needs three pods or three disks.
+# How many volumes of a single pod, or how many pods, may fail at the same moment: see docs/reference/redundancy.md. 1 needs three pods or three disks.
 # 2 needs a single pod with five disks or more. 0 keeps two copies where that is possible, and no erasure coding.
 survive: 0
 

@@ -1,4 +1,4 @@
-# Makes a cluster of three machines with the installed package, by the steps of docs/install.md, under the unit's system call filter.
+# Makes a cluster of three machines with the installed package, by the steps of docs/reference/install.md, under the unit's system call filter.
 # Usage: cluster.sh ROOT
 . "${0%/*}/lib.sh"
 

@@ -1,4 +1,4 @@
-# Installs /weed.deb of a bare Debian, and does what docs/install.md and docs/console.md tell a newcomer.
+# Installs /weed.deb of a bare Debian, and does what docs/reference/install.md and docs/reference/console.md tell a newcomer.
 # Usage: deb.sh ROOT
 . "${0%/*}/lib.sh"
 

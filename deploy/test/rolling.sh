@@ -1,4 +1,4 @@
-# A cluster of an earlier release gets the installed one server by server, in the order of docs/upgrade.md. Then it goes
+# A cluster of an earlier release gets the installed one server by server, in the order of docs/reference/upgrade.md. Then it goes
 # back. After each step it takes writes, and has all earlier ones.
 # Usage: rolling.sh ROOT OLD_BINARY
 . "${0%/*}/lib.sh"

@@ -1,4 +1,4 @@
-# The package takes over a store of the release 0.1.0, and gives it back: what docs/upgrade.md says of both.
+# The package takes over a store of the release 0.1.0, and gives it back: what docs/reference/upgrade.md says of both.
 # Usage: upgrade.sh ROOT
 . "${0%/*}/lib.sh"
 

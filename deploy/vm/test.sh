@@ -64,8 +64,8 @@ await says 'weed is ready' last_start
 (($(last_start | sed '/weed is ready/q' | wc -l) <= 24)) || fail "the start takes more than one screen"
 await weed health -synced
 want 'All is well' weed status
-want 'weed.* volume /srv/weed/disk6' systemctl status --full weed@server
-want '^10$' pgrep -cx weed # the first process, six volume servers and three masters
+want 'weed .*volume server /srv/weed/disk6' systemctl status --full weed@server
+want '^6$' pgrep -c '^weed-volume dis'
 new_key weed
 store first
 GUEST

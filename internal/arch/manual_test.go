@@ -16,6 +16,7 @@ var (
 	link        = regexp.MustCompile(`\]\(([^):#]*)(?:#([^)]+))?\)`)
 	heading     = regexp.MustCompile(`(?m)^#+ (.+)$`)
 	notInAnchor = regexp.MustCompile(`[^a-z0-9 _-]`)
+	pagePath    = regexp.MustCompile(`\bdocs/[a-z/-]+\.md`)
 	oldRelease  = regexp.MustCompile(`\b0\.[123]\.0\b|(?i:older|earlier) release`)
 )
 
@@ -39,13 +40,30 @@ func checkManual(root string, pages []string) (broken []string) {
 				broken = append(broken, fmt.Sprintf("%s: the link %s leads nowhere", page, m[0][1:]))
 			}
 		}
-		if !strings.HasPrefix(page, "docs/") || strings.HasPrefix(page, "docs/design") || strings.HasPrefix(page, "docs/upgrade") {
+		if !strings.HasPrefix(page, "docs/") || strings.HasPrefix(page, "docs/design") || strings.HasPrefix(page, "docs/reference/upgrade") {
 			continue
 		}
 		for line := range strings.Lines(text) {
 			// A version after a name in code belongs to another program.
 			if old := oldRelease.FindString(line); old != "" && !strings.Contains(line, "` "+old) {
-				broken = append(broken, fmt.Sprintf("%s: says %q: move that to docs/upgrade.md", page, old))
+				broken = append(broken, fmt.Sprintf("%s: says %q: move that to docs/reference/upgrade.md", page, old))
+			}
+		}
+	}
+	return broken
+}
+
+// checkNamedPages wants each page to exist that a message, an alert, a script or a comment names.
+func checkNamedPages(root string, files []string) (broken []string) {
+	for _, file := range files {
+		// The package has links for the paths in its configuration files, and this file names pages that tests create.
+		if strings.HasPrefix(file, "deploy/conf/") || file == "internal/arch/manual_test.go" {
+			continue
+		}
+		text, _ := os.ReadFile(filepath.Join(root, file)) // a file that was just deleted names nothing
+		for _, page := range pagePath.FindAll(text, -1) {
+			if _, err := os.Stat(filepath.Join(root, string(page))); err != nil {
+				broken = append(broken, fmt.Sprintf("%s: %s does not exist", file, page))
 			}
 		}
 	}
@@ -65,9 +83,9 @@ func TestEachAlertHasAdvice(t *testing.T) {
 		slices.Sort(all)
 		return all
 	}
-	rules, rows := names("deploy/monitoring/alerts.yml", `alert: (\w+)`), names("docs/alerts.md", "(?m)^\\| `(Weed\\w+)`")
+	rules, rows := names("deploy/monitoring/alerts.yml", `alert: (\w+)`), names("docs/reference/problems.md", "(?m)^\\| `(Weed\\w+)`")
 	if len(rules) == 0 || !slices.Equal(rules, rows) {
-		t.Errorf("the rules have\n%v, and docs/alerts.md has\n%v", rules, rows)
+		t.Errorf("the rules have\n%v, and docs/reference/problems.md has\n%v", rules, rows)
 	}
 }
 
@@ -75,9 +93,14 @@ func TestManual(t *testing.T) {
 	tr := project(t)
 	pages := slices.DeleteFunc(trackedFiles(tr), func(name string) bool { return !strings.HasSuffix(name, ".md") })
 	report(t, checkManual(tr.root, pages))
+	report(t, checkNamedPages(tr.root, trackedFiles(tr)))
 
-	tr = broken(t, map[string]string{"docs/a.md": "# A, `b`\n[x](#a-b) [x](a.md#c) [x](b.md) [x](https://example.com/#c)\nSince 0.2.0.\n"})
+	tr = broken(t, map[string]string{"docs/a.md": "# A, `b`\n[x](#a-b) [x](a.md#c) [x](b.md) [x](https://example.com/#c)\nSince 0.2.0.\n",
+		"alerts.yml": "see docs/a.md and docs/gone.md"})
 	if got := checkManual(tr.root, []string{"docs/a.md"}); len(got) != 3 {
 		t.Errorf("two wrong links and a release: %q", got)
+	}
+	if got := checkNamedPages(tr.root, []string{"alerts.yml"}); len(got) != 1 {
+		t.Errorf("one page that is gone: %q", got)
 	}
 }

@@ -100,19 +100,6 @@ func (p *process) family() []string {
 	return pids
 }
 
-// familyCPU is cpu for a process and its children.
-func (p *process) familyCPU() (sum time.Duration, err error) {
-	for _, text := range p.family() {
-		pid, _ := strconv.Atoi(text) // the kernel lists numbers
-		used, err := cpuOf(pid)
-		if err != nil {
-			return 0, err
-		}
-		sum += used
-	}
-	return sum, nil
-}
-
 // proportionalMemory returns the resident memory of a process and its children. Pages that they share, such as the program, count once.
 func (p *process) proportionalMemory() (sum int64, err error) {
 	for _, pid := range p.family() {

@@ -8,8 +8,6 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"slices"
 	"time"
 
 	"weed/client"
@@ -25,9 +23,6 @@ const (
 	oneReader     = "cold GET of 16 MiB from shards, one client"
 	manyReaders   = "the same, 16 clients"
 	putSeeks      = "one PUT of 16 MiB: seeks / flushes"
-	encodingRate  = "MB per second: by the clock / that the busiest disk allows"
-	encodingBytes = "bytes read and written for each byte"
-	flashCost     = "CPU per PUT of 16 MiB, in ms / PUTs of 64 KiB per second"
 )
 
 const (
@@ -184,12 +179,7 @@ func (s survivor) overwrites() error {
 }
 
 func (s survivor) encode(bytes int, garbage uint64) (phase, error) {
-	p, err := s.settle(garbage, uint64(bytes), "/vol/erasure/set?collection=&policy=auto")
-	if s.machine != nil && err == nil {
-		s.rates(encodingRate, p, bytes, 140, 170)
-		s.report(encodingBytes, goal{value: float64(p.ReadBytes+p.WrittenBytes) / float64(bytes), most: 4.8})
-	}
-	return p, err
+	return s.settle(garbage, uint64(bytes), "/vol/erasure/set?collection=&policy=auto")
 }
 
 // settle waits for some garbage to show, and starts weed with empty caches and little memory. Then it posts an order, and measures until all volumes
@@ -266,38 +256,4 @@ func (m *machineOfDisks) await(done func(upkeep) bool) error {
 		}
 		return nil
 	})
-}
-
-// flashSurvive measures the same layout on directories of the machine's own disk, where the processors are the limit.
-func (b isolatedBench) flashSurvive() error {
-	if err := os.Setenv("MINIO_CI_CD", "on"); err != nil { // then it accepts several directories of one file system
-		return err
-	}
-	return b.eachSurvivor(func(s survivor) error { return b.on(onDisk, s.onFlash) })
-}
-
-func (s survivor) onFlash() (err error) {
-	if s.machine != nil {
-		s.machine.flags = append(slices.Clone(surviveFlags), "-disks.sameDevice")
-	}
-	if s.g, err = s.start(slices.Repeat(slowDisks{{dir: filepath.Join(s.dir, "d1")}}, surviveDisks)); err != nil {
-		return err
-	}
-	const large, small = 32, 2000
-	var costs, rates []float64
-	for round := range 1 + s.rounds { // the first round creates volumes and connections
-		if err := recycleMemory(3 * large * 16 << 20); err != nil {
-			return err
-		}
-		before, err1 := s.g.familyCPU()
-		_, err2 := s.requests(http.MethodPut, surviveClients, 16<<20, shuffled((1 + s.rounds) * large)[round*large:][:large])
-		after, err3 := s.g.familyCPU()
-		p, err4 := s.requests(http.MethodPut, surviveClients, 64<<10, shuffled((1 + s.rounds) * small)[round*small:][:small])
-		if err := errors.Join(err1, err2, err3, err4); err != nil {
-			return err
-		}
-		costs, rates = append(costs, (after-before).Seconds()*1e3/large), append(rates, small/p.clock.Seconds())
-	}
-	s.report(flashCost, goal{value: median(costs[1:]), most: 160}, goal{value: median(rates[1:])})
-	return nil
 }

@@ -10,8 +10,8 @@
 //	go run ./tools/bench -weed ./weed -against ./old  what requests cost with two binaries
 //
 // It needs Linux, wrk, and for the comparison with nginx also nginx; both are Debian packages. A single server
-// is compared with MinIO, Garage and SeaweedFS. The parts objects, stream and memory run in namespaces of their own, and need unshare,
-// ip and mount. The first two also need MinIO. The parts spinning* model disks with tools/slowdisk. They need root, FUSE, loop
+// is compared with MinIO, Garage and SeaweedFS. The parts objects and stream run in namespaces of their own, and need unshare,
+// ip and MinIO. The parts spinning* model disks with tools/slowdisk. They need root, FUSE, loop
 // devices and mkfs.ext4, and run from the root of the repository. The parts scale-* need the same, and control groups.
 package main
 
@@ -73,12 +73,10 @@ var parts = []part{
 	{"disks", fourDisks},
 	isolated("objects", isolatedBench.largeObjects),
 	isolated("stream", isolatedBench.oneStream),
-	isolated("memory", isolatedBench.limitedMemory),
 	asRoot("spinning", isolatedBench.spinningDisks),
 	asRoot("spinning-four", isolatedBench.spinningFour),
 	asRoot("spinning-background", isolatedBench.backgroundWork),
 	asRoot("spinning-survive", isolatedBench.spinningSurvive),
-	isolated("flash-survive", isolatedBench.flashSurvive),
 	asRoot("spinning-metadata", isolatedBench.spinningMetadata),
 	{"small-puts", (*bench).smallPuts},
 	isolated("small-space", isolatedBench.smallSpace),
@@ -116,10 +114,10 @@ func run() (err error) {
 	flag.StringVar(&b.seaweedfs, "seaweedfs", "", "the binary of SeaweedFS, which a single server is compared with; no default, because it is named weed, too")
 	flag.StringVar(&b.against, "against", "", "an older binary: measure nothing but what requests cost with it and with -weed, in turns")
 	flag.StringVar(&b.fsync, "fsync", "never", "the sync policy of volume servers with -against")
-	pages := flag.String("pages", "", "comma list of the manual's pages: run the parts that their tables need, or those of -only, and write the figures into them")
+	page := flag.String("page", "", "the manual's page with the figures: run the parts that its tables need, or those of -only, and write the figures into it")
 	flag.Parse()
 	measured := measurement{rows: b.rows, whole: *only == ""}
-	if *pages != "" {
+	if *page != "" {
 		if measured.stamp, err = describeRun(b.weed); err != nil {
 			return err
 		}
@@ -156,13 +154,12 @@ func run() (err error) {
 			continue
 		}
 		_, _ = announce("\n%s\n", p.name)
-		if err := p.run(b); err != nil {
+		if err := b.inScratch(func() error { return p.run(b) }); err != nil {
 			return fmt.Errorf("%s: %w", p.name, err)
 		}
-		b.stopAll()
 	}
-	if *pages != "" { // the manual has the figures as they are, whatever the goals
-		return measured.write(strings.Split(*pages, ","))
+	if *page != "" { // the manual has the figures as they are, whatever the goals
+		return measured.write(*page)
 	}
 	if b.failed > 0 {
 		return fmt.Errorf("%d figures are not what they must be", b.failed)

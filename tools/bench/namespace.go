@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"syscall"
 )
 
@@ -61,7 +60,7 @@ func unshared(name string, run func(isolatedBench) error, namespaces ...string) 
 		}
 		file := filepath.Join(b.dir, name+".json")
 		args := slices.Concat(namespaces, []string{self}, os.Args[1:])
-		child := exec.CommandContext(b.ctx, "unshare", append(args, "-only="+name, "-pages=", "-dir="+b.dir)...)
+		child := exec.CommandContext(b.ctx, "unshare", append(args, "-only="+name, "-page=", "-dir="+b.dir)...)
 		child.Env, child.Stdout, child.Stderr = append(os.Environ(), insideEnv+"="+file), os.Stdout, os.Stderr
 		child.Cancel = func() error { return child.Process.Signal(syscall.SIGTERM) }
 		if err := child.Run(); err != nil {
@@ -98,44 +97,14 @@ func command(name string, args ...string) error {
 	return nil
 }
 
-// A medium is where the stores keep their data. The difference between the two shows what the disk limits, and what the store does.
-type medium string
-
-const (
-	onDisk  medium = "the disk"
-	onTmpfs medium = "tmpfs"
-)
-
-// on calls measure with an empty scratch directory on a medium. Then it stops all servers, and removes their data.
-func (b isolatedBench) on(m medium, measure func() error) (err error) {
+// inScratch calls measure with an empty scratch directory. Then it stops all servers, and removes their data.
+func (b *bench) inScratch(measure func() error) (err error) {
 	outer := b.dir
-	if b.dir, err = os.MkdirTemp(outer, "medium-"); err != nil {
+	if b.dir, err = os.MkdirTemp(outer, "scratch-"); err != nil {
 		b.dir = outer
 		return err
 	}
 	defer func() { err, b.dir = errors.Join(err, os.RemoveAll(b.dir)), outer }()
-	if m == onTmpfs {
-		if err := command("mount", "-t", "tmpfs", "-o", "size=90%", "tmpfs", b.dir); err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, command("umount", b.dir)) }()
-	}
 	defer b.stopAll()
 	return measure()
-}
-
-// withMemoryLimit calls start, whose servers see a limit as in a container. The kernel does not enforce the limit, so a server that
-// takes more shows that in its figures.
-func withMemoryLimit(bytes int, start func() error) error {
-	const groups = "/sys/fs/cgroup"
-	if err := command("mount", "-t", "tmpfs", "tmpfs", groups); err != nil {
-		return err
-	}
-	limit := []byte(strconv.Itoa(bytes))
-	err := errors.Join(os.WriteFile(groups+"/memory.max", limit, 0o600),
-		os.Mkdir(groups+"/memory", 0o700), os.WriteFile(groups+"/memory/memory.limit_in_bytes", limit, 0o600)) // cgroup v1
-	if err == nil {
-		err = start()
-	}
-	return errors.Join(err, command("umount", groups))
 }

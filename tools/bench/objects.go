@@ -13,7 +13,7 @@ import (
 const (
 	objectBytes       = 16 << 20
 	objectConnections = 16
-	// maxLargeRounds bounds the rounds with large objects, because all their data must fit into tmpfs.
+	// maxLargeRounds bounds the rounds with large objects, because their data stays on the disk.
 	maxLargeRounds = 3
 )
 
@@ -58,7 +58,7 @@ func (f *fleet) spread(count int, request func(c *s3Client, i int) error) (sampl
 	})
 }
 
-// objectFigures are those of one fleet on one medium.
+// objectFigures are those of one fleet.
 type objectFigures struct{ puts, gets samples }
 
 // objectTurns lets fleets take turns at writing objects of 16 MiB and reading them back.
@@ -92,83 +92,23 @@ func (b isolatedBench) objectTurns(fleets []*fleet) ([]objectFigures, error) {
 }
 
 // largeObjects compares one and three machines with MinIO, for objects of 16 MiB.
-func (b isolatedBench) largeObjects() error {
-	count := float64(b.objectCount())
-	for _, m := range []medium{onDisk, onTmpfs} {
-		figures := map[fleetKind]objectFigures{}
-		for _, kinds := range [][]fleetKind{{oneWeed, oneMinIO, threeWeeds, threeMinIOs}, {threeWeedsTLS, threeMinIOsTLS}} {
-			err := b.on(m, func() (err error) {
-				fleets := make([]*fleet, len(kinds))
-				for i, kind := range kinds {
-					if fleets[i], err = b.startFleet(kind); err != nil {
-						return err
-					}
-				}
-				all, err := b.objectTurns(fleets)
-				for i, f := range all {
-					figures[kinds[i]] = f
-					b.reportObjects(kinds[i].name, m, f)
-				}
-				return err
-			})
-			if err != nil {
-				return err
-			}
-		}
-		b.atMost(fmt.Sprintf("CPU per PUT on %s, three weeds against one", m), figures[threeWeeds].puts.cpuSeconds()/figures[oneWeed].puts.cpuSeconds(), 2.3, "x")
-		if m == onTmpfs {
-			b.ratio("rate of PUTs on tmpfs against MinIO, one machine", figures[oneWeed].puts.rate(count)/figures[oneMinIO].puts.rate(count), 1.5)
-			b.ratio("the same with three machines and TLS", figures[threeWeedsTLS].puts.rate(count)/figures[threeMinIOsTLS].puts.rate(count), 1.1)
-		}
-	}
-	return nil
-}
-
-func (b isolatedBench) reportObjects(name string, m medium, f objectFigures) {
-	count := float64(b.objectCount())
-	put, get := 1000*f.puts.cpuSeconds()/count, 1000*f.gets.cpuSeconds()/count
-	fmt.Printf("  %-34s on %-8s  PUT %5.1f/s %6.1f ms of CPU   GET %6.1f/s %5.1f ms of CPU   %4.0f MB\n", name, m,
-		f.puts.rate(count), put, f.gets.rate(count), get, slices.Concat(f.puts, f.gets).anonymousMB())
-	b.rows.add(fmt.Sprintf("on %s: PUTs / GETs per second", m), f.puts.rate(count), f.gets.rate(count))
-	b.rows.add(fmt.Sprintf("on %s: CPU per PUT / GET, in ms", m), put, get)
-}
-
-// benchLimitBytes is the memory limit of a small container.
-const benchLimitBytes = 256 << 20
-
-// limitedMemory compares machines that have a memory limit with machines that have none.
-func (b isolatedBench) limitedMemory() error {
-	count := float64(b.objectCount())
-	for _, kind := range []fleetKind{oneWeed, threeWeeds} {
-		err := b.on(onTmpfs, func() (err error) { // a disk would hide a loss of speed
-			fleets := make([]*fleet, 2)
-			if fleets[0], err = b.startFleet(kind); err == nil {
-				err = withMemoryLimit(benchLimitBytes, func() (err error) {
-					fleets[1], err = b.startFleet(kind)
-					return err
-				})
-			}
-			if err != nil {
-				return err
-			}
-			figures, err := b.objectTurns(fleets)
-			if err != nil {
-				return err
-			}
-			var memory, rates [2]float64
-			for i, f := range figures {
-				memory[i], rates[i] = slices.Concat(f.puts, f.gets).anonymousMB(), f.puts.rate(count)
-				b.rows.add("most anonymous memory of a machine, in MB", memory[i])
-				b.rows.add("PUTs of 16 MiB per second", rates[i])
-			}
-			b.note("anonymous memory of a machine, "+kind.name+", without a limit", memory[0], "MB")
-			b.atMost("with a limit of 256 MiB", memory[1], 128, "MB")
-			b.ratio("rate of PUTs with the limit, against none", rates[1]/rates[0], 0.8)
-			return nil
-		})
-		if err != nil {
+func (b isolatedBench) largeObjects() (err error) {
+	fleets, count := make([]*fleet, len(fleetKinds)), float64(b.objectCount())
+	for i, kind := range fleetKinds {
+		if fleets[i], err = b.startFleet(kind); err != nil {
 			return err
 		}
 	}
+	all, err := b.objectTurns(fleets)
+	if err != nil {
+		return err
+	}
+	for i, f := range all {
+		fmt.Println(" ", fleets[i].name)
+		b.record("objects of 16 MiB: PUTs / GETs per second", f.puts.rate(count), f.gets.rate(count))
+		b.record("objects of 16 MiB: CPU per PUT / GET, in ms", 1000*f.puts.cpuSeconds()/count, 1000*f.gets.cpuSeconds()/count)
+	}
+	one, three := all[slices.Index(fleetKinds, oneWeed)], all[slices.Index(fleetKinds, threeWeeds)]
+	b.atMost("CPU per PUT, three weeds against one", three.puts.cpuSeconds()/one.puts.cpuSeconds(), 2.3, "x")
 	return nil
 }

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// pageParts are the parts whose figures are in docs/performance.md.
-const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,memory,spinning,spinning-four,spinning-background,spinning-survive,flash-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
+// pageParts are the parts whose figures are in docs/reference/performance.md.
+const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,spinning,spinning-four,spinning-background,spinning-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
 
 // rows are the rows of the manual's tables that a run has measured. The key is the text of a row's first cell.
 type rows map[string][]string
@@ -54,9 +54,9 @@ type measurement struct {
 // isStamp matches the line of a stamp, also that of a table that has no figures yet.
 var isStamp = regexp.MustCompile(`^\*(Measured on |Not measured yet).*\*$`).MatchString
 
-// fill replaces the rows of a page's tables that were measured. With exact, a table is replaced as a whole or not at all, so that its
-// stamp is true for all its figures, and each measured row must have its table.
-func (m measurement) fill(page string, exact bool) (string, error) {
+// fill replaces the rows of a page's tables that were measured. A table is replaced as a whole or not at all, so that its
+// stamp is true for all its figures. Each measured row must have its table.
+func (m measurement) fill(page string) (string, error) {
 	lines, unused := strings.Split(page, "\n"), maps.Clone(m.rows)
 	var errs []error
 	for i := range lines {
@@ -75,22 +75,20 @@ func (m measurement) fill(page string, exact bool) (string, error) {
 		}
 		for k, line := range table {
 			cells := cellsOf(line)
-			switch label, measured := cells[0], m.rows[cells[0]]; {
-			case measured == nil && !exact:
-			case len(measured) != len(cells)-1:
+			if label, measured := cells[0], m.rows[cells[0]]; len(measured) != len(cells)-1 {
 				errs = append(errs, fmt.Errorf("the row %q has %d figures, and the run has measured %d", label, len(cells)-1, len(measured)))
-			default:
+			} else {
 				table[k] = "| " + label + " | " + strings.Join(measured, " | ") + " |"
 			}
 			delete(unused, cells[0])
 		}
 		if end+1 < len(lines) && isStamp(lines[end+1]) {
 			lines[end+1] = m.stamp
-		} else if exact {
+		} else {
 			errs = append(errs, fmt.Errorf("no line below the table %q says when it was measured", lines[i-1]))
 		}
 	}
-	if exact && len(unused) > 0 {
+	if len(unused) > 0 {
 		errs = append(errs, fmt.Errorf("no table has the rows %q", slices.Sorted(maps.Keys(unused))))
 	}
 	return strings.Join(lines, "\n"), errors.Join(errs...)
@@ -98,22 +96,20 @@ func (m measurement) fill(page string, exact bool) (string, error) {
 
 func cellsOf(line string) []string { return strings.Split(strings.Trim(line, "| "), " | ") }
 
-// write fills the first page exactly, and then the rows that the other pages repeat.
-func (m measurement) write(pages []string) error {
-	for i, name := range pages {
-		old, err := os.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		filled, err := m.fill(string(old), i == 0)
-		if err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-		if err := os.WriteFile(name, []byte(filled), 0o644); err != nil {
-			return err
-		}
+// write fills a page, and draws the README's chart if its figures were measured.
+func (m measurement) write(page string) error {
+	old, err := os.ReadFile(page)
+	if err != nil {
+		return err
 	}
-	return nil
+	filled, err := m.fill(string(old))
+	if err != nil {
+		return fmt.Errorf("%s: %w", page, err)
+	}
+	if chart := m.rows.chart(); chart != "" {
+		err = os.WriteFile(chartFile, []byte(chart), 0o644)
+	}
+	return errors.Join(err, os.WriteFile(page, []byte(filled), 0o644))
 }
 
 // describeRun returns the stamp that says what is measured, and where. It refuses a busy machine.

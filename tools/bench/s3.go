@@ -1,7 +1,6 @@
 package main
 
 import (
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -27,7 +26,6 @@ var s3Key = signature.Signer{AccessKey: "GK" + strings.Repeat("be", 12), Secret:
 type gateway struct {
 	*process
 	name, dir string
-	roots     *x509.CertPool // of its certificate, if it has one
 }
 
 // startS3 runs a whole store in one process, as `weed server -s3` is. It syncs each write.

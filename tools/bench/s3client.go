@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"crypto/sha256"
-	"crypto/tls"
 	"encoding/hex"
 	"encoding/xml"
 	"fmt"
@@ -26,7 +25,6 @@ type s3Client struct {
 
 func newS3Client(g *gateway, connections int) *s3Client {
 	c := &s3Client{addr: g.addr, scheme: g.scheme, http: uploader(connections), connections: connections}
-	c.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: g.roots}
 	return c
 }
 

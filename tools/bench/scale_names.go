@@ -15,6 +15,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -33,6 +34,8 @@ type largeStore struct {
 	filer    string   // host:port
 	launcher []string // before the command
 	random   *rand.Rand
+
+	lookedDamaged error // a GET during the last start that got 500, and not 503
 }
 
 // fillStore creates a store in a directory, and loads objects of a size. It leaves the store stopped.
@@ -65,8 +68,13 @@ func (s *largeStore) startCold() (start effort, err error) {
 	}
 	command := slices.Concat(s.launcher, []string{"env"}, s.machineCommand(s.machine),
 		[]string{"-filer", "-filer.port=" + port(s.filer), "-volume.scrubMBps=0", beyondBudget})
+	s.lookedDamaged = nil
 	s.process, start, err = s.startUntil(s.disk, s.s3, command, func(p *process) error {
-		return newS3Client(&gateway{process: p}, 1).getSized("/"+manyKey(s.count/2), loadedBytes)
+		err := newS3Client(&gateway{process: p}, 1).getSized("/"+manyKey(s.count/2), loadedBytes)
+		if err != nil && strings.Contains(err.Error(), "<Code>InternalError<") {
+			s.lookedDamaged = err
+		}
+		return err
 	})
 	return start, err
 }

@@ -15,15 +15,31 @@ const upkeepCheck = "`weed check`: CPU of the server in s / MB read"
 func (b isolatedBench) scaleUpkeep() error {
 	return b.atSizes("1,10", func(d *plainDisk, count int) error {
 		s, err := b.newLargeStore(d, count)
-		if err == nil {
-			_, err = s.startCold()
-		}
-		for _, job := range []func() error{s.check, s.backups, s.catchUp} {
+		for _, job := range []func() error{s.settle, s.check, s.backups, s.catchUp} {
 			if err == nil {
 				err = job()
 			}
 		}
 		return err
+	})
+}
+
+// settle starts the store, and waits until it reports no problem. The masters have never heard of the loaded volumes, so GETs fail at the first
+// start, and weed check would report those failures. The second start is an ordinary restart, in which no object may look damaged.
+func (s *largeStore) settle() error {
+	if _, err := s.startCold(); err != nil {
+		return err
+	}
+	s.stopAll()
+	if _, err := s.startCold(); err != nil {
+		return err
+	}
+	if s.lookedDamaged != nil {
+		return fmt.Errorf("during a restart: %w", s.lookedDamaged)
+	}
+	return s.waitFor(2*time.Minute, func() error {
+		time.Sleep(time.Second)
+		return s.tool("status")()
 	})
 }
 

@@ -45,7 +45,7 @@ func (b isolatedBench) smallSpace() error {
 	if err != nil {
 		return err
 	}
-	return b.on(onDisk, func() error {
+	return b.inScratch(func() error {
 		root := b.dir
 		g, err := m.startOn(slices.Repeat(slowDisks{{dir: filepath.Join(root, "d1")}}, surviveDisks))
 		if err != nil {

@@ -16,9 +16,9 @@ import (
 var objectLoads = []struct {
 	name        string
 	size, count int
-}{{"1 KiB", 1 << 10, 600}, {"64 KiB", 64 << 10, 200}, {"16 MiB", 16 << 20, 4}}
+}{{"1 KiB", 1 << 10, 2000}, {"64 KiB", 64 << 10, 600}, {"16 MiB", 16 << 20, 16}}
 
-// againstStores compares the CPU per S3 request of single servers: weed, MinIO, Garage and SeaweedFS. They take short turns, so that
+// againstStores compares the rates and the CPU per S3 request of single servers: weed, MinIO, Garage and SeaweedFS. They take short turns, so that
 // other work on the machine affects all of them alike.
 func (b *bench) againstStores() error {
 	stores, err := b.startStores()
@@ -32,10 +32,13 @@ func (b *bench) againstStores() error {
 		}
 	}
 	for _, l := range objectLoads {
-		puts, gets := make([][]float64, len(stores)), make([][]float64, len(stores))
+		puts, gets := make([]samples, len(stores)), make([]samples, len(stores))
 		for round := range b.rounds {
 			bodies := randomBodies(l.count, l.size)
 			for turn := range stores {
+				if err := recycleMemory(2 * l.count * l.size); err != nil {
+					return err
+				}
 				i := (round + turn) % len(stores) // another store begins each round
 				put, get, err := objectCosts(stores[i], fmt.Sprintf("/%d/%d/", l.size, round), bodies)
 				if err != nil {
@@ -45,11 +48,12 @@ func (b *bench) againstStores() error {
 			}
 		}
 		for i, g := range stores {
-			b.note(fmt.Sprintf("CPU of %s per %s PUT", g.name, l.name), median(puts[i]), "µs")
-			b.note(fmt.Sprintf("CPU of %s per %s GET", g.name, l.name), median(gets[i]), "µs")
-			b.rows.add("CPU per PUT / GET of "+l.name+", in ms", median(puts[i])/1000, median(gets[i])/1000)
+			count := float64(l.count)
+			fmt.Println(" ", g.name)
+			b.record(rateRow(l.name), puts[i].rate(count), gets[i].rate(count))
+			b.record("CPU per PUT / GET of "+l.name+", in ms", 1000*puts[i].cpuSeconds()/count, 1000*gets[i].cpuSeconds()/count)
 			if g.name == "Garage" && l.size == 1<<10 {
-				b.atMost("CPU per signed GET of 1 KiB against Garage", median(gets[0])/median(gets[i]), 0.5, "x")
+				b.atMost("CPU per signed GET of 1 KiB against Garage", gets[0].cpuSeconds()/gets[i].cpuSeconds(), 0.5, "x")
 			}
 		}
 	}
@@ -69,18 +73,15 @@ func randomBodies(count, size int) []s3Body {
 	return bodies
 }
 
-// objectCosts writes the bodies over 16 connections and reads them back. It returns the server's microseconds of CPU per request.
-func objectCosts(g *gateway, prefix string, bodies []s3Body) (put, get float64, err error) {
-	c := newS3Client(g, 16)
-	cost := func(request func(i int) error) (float64, error) {
-		before, err1 := g.cpu()
-		err2 := c.each(len(bodies), request)
-		after, err3 := g.cpu()
-		return float64((after - before).Microseconds()) / float64(len(bodies)), errors.Join(err1, err2, err3)
+// objectCosts writes the bodies over 16 connections and reads them back.
+func objectCosts(g *gateway, prefix string, bodies []s3Body) (put, get sample, err error) {
+	c, alone := newS3Client(g, 16), &fleet{name: g.name, gateways: []*gateway{g}}
+	cost := func(request func(i int) error) (sample, error) {
+		return alone.measure(func() error { return c.each(len(bodies), request) })
 	}
 	defer c.http.CloseIdleConnections()
 	if put, err = cost(func(i int) error { return c.do(http.MethodPut, fmt.Sprint(prefix, i), bodies[i], skip) }); err != nil {
-		return 0, 0, err
+		return put, get, err
 	}
 	get, err = cost(func(i int) error { return c.getSized(fmt.Sprint(prefix, i), len(bodies[i].bytes)) })
 	return put, get, err

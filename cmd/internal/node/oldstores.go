@@ -32,13 +32,13 @@ func warnOfSeaweedFS(dir string, logger *slog.Logger) {
 	}
 	for _, near := range []string{dir, filepath.Dir(dir)} {
 		if path := filepath.Join(near, "filerldb2"); exists(path) {
-			logger.Warn("SeaweedFS's files and buckets are not served until you load them, before any client writes: see docs/migrate.md", "metadata", path)
+			logger.Warn("SeaweedFS's files and buckets are not served until you load them, before any client writes: see docs/reference/seaweedfs.md", "metadata", path)
 		}
 	}
 	for _, config := range seaweed.SecurityDirs() {
 		for _, name := range []string{"filer.toml", "notification.toml"} {
 			if path := filepath.Join(config, name); exists(path) {
-				logger.Warn("a file with SeaweedFS's settings is not used, and the metadata begins empty: see docs/migrate.md", "file", path)
+				logger.Warn("a file with SeaweedFS's settings is not used, and the metadata begins empty: see docs/reference/seaweedfs.md", "file", path)
 			}
 		}
 	}

@@ -172,7 +172,7 @@ func (c *children) stop() {
 	for i := range c.Disks.Count() {
 		if c.Disks.Status(i).Hung {
 			c.Log.Error("a disk hangs, and the kernel keeps the processes that wait for it, and their container. The ports are free. "+
-				"Take the disk offline to end these processes: see When a disk hangs in docs/disks.md", "directory", c.Disks.Path(i))
+				"Take the disk offline to end these processes: see When a disk hangs in docs/reference/disks.md", "directory", c.Disks.Path(i))
 		}
 	}
 }

@@ -1,7 +1,7 @@
 package problems
 
 // table has a row for each kind, the gravest first. All errors come before the warnings.
-// After a change, "go test -update" here rewrites docs/problems.md and testdata/kinds.txt.
+// After a change, "go test -update" here rewrites docs/reference/problems.md and testdata/kinds.txt.
 var table = []row{
 	// Data can't be read.
 	{kind: NoLeader, weight: Error, unsafe: true,

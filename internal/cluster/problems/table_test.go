@@ -13,7 +13,7 @@ import (
 	"weed/internal/wire"
 )
 
-var update = flag.Bool("update", false, "rewrite testdata/kinds.txt and docs/problems.md")
+var update = flag.Bool("update", false, "rewrite testdata/kinds.txt and docs/reference/problems.md")
 
 // A store is what the masters report. A healthy store has three machines with a master and a volume server each.
 type store struct {
@@ -193,7 +193,7 @@ func TestEveryKind(t *testing.T) {
 }
 
 func TestManualListsTheTable(t *testing.T) {
-	const path, head = "../../../docs/problems.md", "| kind | weight | message | advice | command |\n|---|---|---|---|---|\n"
+	const path, head = "../../../docs/reference/problems.md", "| kind | weight | message | advice | command |\n|---|---|---|---|---|\n"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)

@@ -1,7 +1,7 @@
 // Package unserved lists the parameters and headers of SeaweedFS and MinIO that weed refuses.
 //
 // A client that sends one counts on its effect. If weed ignored it, the client would get a success with a wrong result. So such a request
-// is refused by name, before anything has changed. Everything else is obeyed or ignored: docs/compatibility.md says which.
+// is refused by name, before anything has changed. Everything else is obeyed or ignored: docs/reference/compatibility.md says which.
 package unserved
 
 import (

@@ -189,7 +189,7 @@ type converter struct {
 	report Report
 }
 
-// line is an entry in the form in which a filer loads it: docs/filer.md explains the fields.
+// line is an entry in the form in which a filer loads it: docs/reference/filer.md explains the fields.
 type line struct {
 	S3       *wire.Imported `json:"S3Import,omitempty"`
 	FullPath string

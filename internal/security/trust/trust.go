@@ -12,7 +12,7 @@
 //
 // The secret gives an Ed25519 key (RFC 8032), which is that of an authority. Every process signs itself a certificate with
 // it, for a key of its own, and believes certificates of that authority only. All are for the name Name, not for addresses: a
-// server may move. They do not expire, so no clock matters; a secret is given up by another one. See docs/security.md.
+// server may move. They do not expire, so no clock matters; a secret is given up by another one. See docs/reference/security.md.
 //
 // # Tokens
 //

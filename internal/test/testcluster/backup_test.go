@@ -21,7 +21,7 @@ import (
 	"weed/internal/test/testcluster"
 )
 
-// backupPage types the commands of docs/backup.md.
+// backupPage types the commands of docs/reference/backup.md.
 type backupPage struct {
 	t       *testing.T
 	cluster *machines
@@ -30,7 +30,7 @@ type backupPage struct {
 }
 
 func newBackupPage(t *testing.T, c *machines) *backupPage {
-	text, err := os.ReadFile("../../../docs/backup.md")
+	text, err := os.ReadFile("../../../docs/reference/backup.md")
 	if err != nil {
 		t.Fatal(err)
 	}

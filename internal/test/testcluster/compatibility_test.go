@@ -26,7 +26,7 @@ import (
 	"weed/s3/signature"
 )
 
-// A foreignRequest is a row of the tables in docs/compatibility.md. Its entries are "name=value" or "Header: value". An obeyed entry goes on
+// A foreignRequest is a row of the tables in docs/reference/compatibility.md. Its entries are "name=value" or "Header: value". An obeyed entry goes on
 // with " -> " and a text that appears in the outcome only with that entry.
 type foreignRequest struct {
 	name string
@@ -243,7 +243,7 @@ func (s *foreignStore) minioRequests() []foreignRequest {
 // TestForeignRequests sends each parameter and header that the manual lists, and checks that it is treated as the manual says.
 func TestForeignRequests(t *testing.T) {
 	t.Parallel()
-	manual, err := os.ReadFile("../../../docs/compatibility.md")
+	manual, err := os.ReadFile("../../../docs/reference/compatibility.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -129,7 +129,7 @@ func (c diskMachines) mountEmpty(m *machine, n int) {
 	c.must(errors.Join(os.Remove(m.disk(n)), os.Mkdir(m.disk(n), 0o755)))
 }
 
-// TestDisksOfOneMachine follows docs/disks.md: one disk after the other is lost, while the server runs and at its start.
+// TestDisksOfOneMachine follows docs/reference/disks.md: one disk after the other is lost, while the server runs and at its start.
 func TestDisksOfOneMachine(t *testing.T) {
 	t.Parallel()
 	c := newDiskMachines(t, 1)

@@ -188,7 +188,7 @@ func TestEncryptionAtRest(t *testing.T) {
 	v.want(500, s3Do(v.s3, http.MethodGet, "/vault/s3-head", ""))
 	v.want(500, s3Do(v.s3, http.MethodPut, "/vault/refused", plainMark))
 
-	// The secret changes as docs/security.md says, without a restart.
+	// The secret changes as docs/reference/security.md says, without a restart.
 	v.setSecrets(newer, older)
 	v.reads()
 	v.says("sealed with the first secret", "secret.reseal")

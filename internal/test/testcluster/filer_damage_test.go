@@ -24,7 +24,7 @@ func spoilStore(t testing.TB, f *Server, text string) {
 	}
 }
 
-// The steps of docs/metadata.md, for a store in which the name of a directory is damaged.
+// The steps of docs/reference/recovery.md, for a store in which the name of a directory is damaged.
 func TestDamagedStoreIsSaved(t *testing.T) {
 	t.Parallel()
 	c := New(t)

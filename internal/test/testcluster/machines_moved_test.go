@@ -21,7 +21,7 @@ func (c *machines) health(flags ...string) error {
 	return nil
 }
 
-// TestMachinesGetNewAddresses follows docs/cluster.md: all machines move at once, and one of them then comes back with a damaged master.
+// TestMachinesGetNewAddresses follows docs/reference/cluster.md: all machines move at once, and one of them then comes back with a damaged master.
 func TestMachinesGetNewAddresses(t *testing.T) {
 	t.Parallel()
 	c := newMachines(t, 6, func() testcluster.Place { return testcluster.FreePlace(t) })

@@ -195,7 +195,7 @@ func sumsOf(t *testing.T, dir string) map[string]string {
 	return sums
 }
 
-// TestMachinesGrow follows docs/cluster.md from one machine to four, through the loss of one and of two.
+// TestMachinesGrow follows docs/reference/cluster.md from one machine to four, through the loss of one and of two.
 func TestMachinesGrow(t *testing.T) {
 	t.Parallel()
 	c := newMachines(t, 4, func() testcluster.Place { return testcluster.FreePlace(t) })

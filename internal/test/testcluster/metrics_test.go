@@ -122,7 +122,7 @@ func TestMetricsFollowTheirCauses(t *testing.T) {
 				return
 			}
 		}
-		for _, name := range namesIn(projectFile(t, "docs/metrics.md"), "\\| `(weed_\\w+)`") {
+		for _, name := range namesIn(projectFile(t, "docs/reference/metrics.md"), "\\| `(weed_\\w+)`") {
 			if _, ok := checked.Load(name); !ok {
 				t.Errorf("%s is not checked against a cause", name)
 			}

@@ -163,12 +163,13 @@ func TestMonitoring(t *testing.T) {
 			return query(strings.ReplaceAll(expr, "$__rate_interval", "1m"))
 		})
 	}
-	pages := machine.page()
+	ofMachine, pages := machine.page(), ""
 	for _, s := range slices.Concat(servers, group, []*Server{source.Server}) {
 		pages += string(Do("GET", s.URL("/metrics"), "").Body)
 	}
-	metrics := namesIn(pages, `# TYPE (weed_\w+)`)
-	for _, text := range []string{projectFile(t, "docs/metrics.md"), dashboard} {
+	wantMetricsTable(t, pages, ofMachine)
+	metrics := namesIn(pages+ofMachine, `# TYPE (weed_\w+)`)
+	for _, text := range []string{projectFile(t, "docs/reference/metrics.md"), dashboard} {
 		if named := namesIn(text, `(weed_\w+?)(?:_bucket)?\b`); !slices.Equal(named, metrics) {
 			t.Errorf("%.20s… has\n%v, and the servers\n%v", text, named, metrics)
 		}

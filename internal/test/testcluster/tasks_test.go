@@ -24,6 +24,7 @@ import (
 type reader struct {
 	t      *testing.T
 	dir    string
+	master string // host:port
 	env    []string
 	blocks []string // the page's blocks of shell commands and nginx settings, in order
 }
@@ -31,7 +32,7 @@ type reader struct {
 // newReader reads a page. The pairs replace its addresses and paths by those of the test; $HOME in a replacement is the reader's directory.
 func newReader(t *testing.T, page string, master *Server, pairs ...string) *reader {
 	t.Helper()
-	r := &reader{t: t, dir: t.TempDir()}
+	r := &reader{t: t, dir: t.TempDir(), master: master.Addr}
 	path := strings.Join([]string{r.dir, filepath.Join(s3Tools(t), "bin"), os.Getenv("PATH"), "/usr/sbin"}, ":")
 	// The endpoint refuses connections. Without it, a page that names no endpoint would send the aws CLI to AWS.
 	r.env = []string{"PATH=" + path, "HOME=" + r.dir, "LANG=C.UTF-8", "AWS_EC2_METADATA_DISABLED=true", "AWS_ENDPOINT_URL=http://" + FreeAddr(t)}
@@ -123,21 +124,21 @@ func TestTasks(t *testing.T) {
 	t.Parallel()
 	s3Tools(t)
 	tasks := map[string]func(*testing.T, string){
-		"README.md":                   taskReadme,
-		"docs/access.md":              taskAccess,
-		"docs/identity.md":            taskIdentity,
-		"docs/encryption.md":          taskEncryption,
-		"docs/events.md":              taskEvents,
-		"docs/versioning.md":          taskVersioning,
-		"docs/guide/keys.md":          taskBucketKey,
-		"docs/tasks/public-bucket.md": taskPublicBucket,
-		"docs/tasks/share-link.md":    taskShareLink,
-		"docs/tasks/nginx-tls.md":     taskNginx,
-		"docs/guide/failure.md":       taskReplaceDisk,
-		"docs/tasks/from-minio.md":    taskFromMinIO,
-		"docs/guide/second-site.md":   taskSecondSite,
-		"docs/tasks/mount.md":         taskMount,
-		"docs/tasks/website.md":       taskWebsite,
+		"README.md":                    taskReadme,
+		"docs/reference/access.md":     taskAccess,
+		"docs/reference/identity.md":   taskIdentity,
+		"docs/reference/encryption.md": taskEncryption,
+		"docs/reference/events.md":     taskEvents,
+		"docs/reference/versioning.md": taskVersioning,
+		"docs/guide/keys.md":           taskBucketKey,
+		"docs/tasks/public-bucket.md":  taskPublicBucket,
+		"docs/tasks/share-link.md":     taskShareLink,
+		"docs/tasks/nginx-tls.md":      taskNginx,
+		"docs/guide/failure.md":        taskReplaceDisk,
+		"docs/tasks/from-minio.md":     taskFromMinIO,
+		"docs/guide/second-site.md":    taskSecondSite,
+		"docs/tasks/mount.md":          taskMount,
+		"docs/tasks/website.md":        taskWebsite,
 
 		"docs/guide/start.md":          guideStart,
 		"docs/guide/disks.md":          guideDisks,
@@ -152,7 +153,7 @@ func TestTasks(t *testing.T) {
 	}
 	pages, _ := filepath.Glob("../../../docs/*/*.md")
 	for _, page := range pages {
-		if page = strings.TrimPrefix(page, "../../../"); tasks[page] == nil && !strings.HasPrefix(page, "docs/design/") {
+		if page = strings.TrimPrefix(page, "../../../"); tasks[page] == nil && !strings.HasPrefix(page, "docs/design/") && !strings.HasPrefix(page, "docs/reference/") {
 			t.Errorf("%s needs a test here", page)
 		}
 	}
@@ -166,7 +167,8 @@ func TestTasks(t *testing.T) {
 
 func taskReadme(t *testing.T, page string) {
 	r, s3 := withStore(t, page, nil)
-	r.run("hello weed!", r.blocks[2], keyWorks(s3), r.blocks[3])
+	r.run("hello weed!", strings.ReplaceAll(r.blocks[2], "localhost:9333", r.master))
+	r.run("hello weed!", r.blocks[3], keyWorks(s3), r.blocks[4])
 }
 
 func taskAccess(t *testing.T, page string) {
@@ -181,7 +183,7 @@ func taskAccess(t *testing.T, page string) {
 func taskVersioning(t *testing.T, page string) {
 	r, s3 := withStore(t, page, nil)
 	r.env = append(r.env, "AWS_ENDPOINT_URL="+s3)
-	for i, want := range []string{"latest   deleted  a.txt", "first\n", "has restored 1 object (6 B) and added 0 delete markers.\nTo undo it: s3.bucket.rewind -to=",
+	for i, want := range []string{"latest   deleted  a.txt", "first\n", "has restored 1 object (6 B) and added 0 delete markers.\nTo undo it: weed bucket rewind -to=",
 		`"Mode": "GOVERNANCE"`, "would remove 1 entry (8 B)", "docs holds 5 objects of at most 1000000."} {
 		r.run(want, firstKey, "eventually signed 200 "+s3+"/", r.blocks[i])
 	}

@@ -41,7 +41,7 @@ func TestFirstStartBesideRelease030(t *testing.T) {
 	c.wantFormat(c.all[0], 1)
 }
 
-// TestUpgradeFromRelease030 follows docs/upgrade.md with three machines under load.
+// TestUpgradeFromRelease030 follows docs/reference/upgrade.md with three machines under load.
 func TestUpgradeFromRelease030(t *testing.T) {
 	old := released(t, release030)
 	load := startRolling(t, old)

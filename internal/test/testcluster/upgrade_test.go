@@ -220,7 +220,7 @@ func (r *rollingUpgrade) mix(after func()) {
 
 func TestUpgradeFromLastRelease(t *testing.T) { upgradeFrom(t, releases.Last, 2) }
 
-// upgradeFrom follows docs/upgrade.md with three machines under load, and goes back with a raised store.
+// upgradeFrom follows docs/reference/upgrade.md with three machines under load, and goes back with a raised store.
 // The release creates its stores with the given format.
 func upgradeFrom(t *testing.T, release string, format uint32) {
 	t.Parallel()

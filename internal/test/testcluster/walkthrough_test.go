@@ -112,7 +112,7 @@ func TestStoreReadDelete(t *testing.T) {
 	}
 }
 
-// TestWithCurl is the list of requests in docs/files-and-blobs.md.
+// TestWithCurl is the list of requests in docs/reference/files-and-blobs.md.
 func TestWithCurl(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t)

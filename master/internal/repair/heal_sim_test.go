@@ -13,7 +13,7 @@ import (
 )
 
 // This file simulates the repair of a large store under the real limits on jobs. The placement, the disks and the network are models:
-// the jobs on a disk or a link share its rate equally. docs/hardware.md has the results.
+// the jobs on a disk or a link share its rate equally. docs/reference/hardware.md has the results.
 
 const (
 	simMachines, simDisksEach = 4, 12
