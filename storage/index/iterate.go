@@ -63,6 +63,7 @@ func (m *Map) ranges() iter.Seq[keyRange] {
 const (
 	minWindow   = 1 << 16 // entries that ByOffset sorts at once, at least
 	windowShare = 16      // or this part of all
+	needleUnits = 4       // of offsets that a needle takes, about the least
 	bucketBits  = 16      // offsets are counted in 2^16 buckets
 )
 
@@ -75,7 +76,7 @@ const (
 // a part not gathered yet, may appear a second time. Who writes only at or above end, as a vacuum
 // arranges it, sees no key twice.
 //
-// The index is passed over up to 16 times, each time for a part of the offsets, so the extra memory is
+// The index is passed over about 20 times, each time for a part of the offsets, so the extra memory is
 // about 16 bytes for a sixteenth of the needles (1 byte per needle), at least 1 MiB for large maps.
 func (m *Map) ByOffset(from, end uint64) iter.Seq2[blob.Key, Location] {
 	return func(yield func(blob.Key, Location) bool) {
@@ -104,6 +105,15 @@ func (m *Map) windows(from, end uint64) iter.Seq2[uint64, uint64] {
 		if m.Len() <= limit {
 			yield(from, end)
 			return
+		}
+		// A listing takes one page and stops. If each page began with the count below, a volume's listing would grow with the square of its
+		// needles. So the first windows are narrow enough to need no count.
+		for width := uint64(minWindow); width <= uint64(limit)*needleUnits; width *= 4 {
+			high := min(from+width, end)
+			if !yield(from, high) || high == end {
+				return
+			}
+			from = high
 		}
 		counts := make([]uint32, 1<<bucketBits)
 		for _, loc := range m.All() {
