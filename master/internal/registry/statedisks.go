@@ -64,12 +64,13 @@ func (s *StateDisks) Note(r *wire.DiskReport, now time.Time) (command *wire.Disk
 	return command
 }
 
-// Next returns a command that waits for one of some servers, whatever the state of its disk is.
+// Next returns a command that waits for one of some servers. The command for a disk that the machine reports goes with that report, whose
+// outcome keeps the disk listed.
 func (s *StateDisks) Next(servers []string) (next wire.DiskOrder) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, order := range s.orders {
-		if order.command != nil && slices.Contains(servers, key[0]) {
+		if order.command != nil && s.heard[key].Role != wire.RoleMachine && slices.Contains(servers, key[0]) {
 			next, order.command = wire.DiskOrder{Server: key[0], Command: order.command}, nil
 			break
 		}

@@ -19,6 +19,9 @@ func TestDiskIsListedUntilItIsSettled(t *testing.T) {
 			disks.Note(&report, time.Now())
 			go disks.Order(t.Context(), "a:1", wire.DiskCommand{Op: c.op, Dir: "/d"})
 			synctest.Wait()
+			if order := disks.Next([]string{"a:1"}); order.Command != nil {
+				t.Fatalf("the command for a reported disk is fetched: %+v", order)
+			}
 			if command := disks.Note(&report, time.Now()); command == nil || command.Op != c.op {
 				t.Fatalf("the machine gets %+v", command)
 			}
