@@ -74,7 +74,7 @@ func (m meter) sites() {
 	home := m.startEventSource()
 	mirror := home.startMirror()
 	home.fillAside(mirror)
-	m.shows(mirror.Server, figures{"site_aside_bytes": exactly(8), "site_aside_limit_bytes": {0, 6}, "site_trouble": exactly(1)})
+	m.shows(mirror.Server, figures{"site_aside_bytes": exactly(8), "site_aside_limit_bytes": {1, 6}, "site_trouble": exactly(1)})
 	mirror.orderSite(`{"do":"unlink","bucket":"mirrored"}`)
 	for _, key := range []string{"a", "b"} {
 		askSigned(m.T, "PUT", home.gateway, "/mirrored/"+key, "12345")
