@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -65,6 +66,9 @@ type Config struct {
 	Logger   *slog.Logger         // discards by default
 	Registry *prometheus.Registry // a new one by default
 	FS       vfs.FS               // the operating system's by default
+
+	// Listen opens the port; on Bind by default. The server closes the result, and calls Listen again if it has to take another name.
+	Listen func() (net.Listener, error)
 }
 
 // withDefaults fills in the defaults and refuses what makes no sense.
@@ -89,6 +93,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.FS == nil {
 		c.FS = vfs.OS
+	}
+	if c.Listen == nil {
+		c.Listen = func() (net.Listener, error) { return httpx.Listen(c.Bind) }
 	}
 	switch {
 	case c.Bind == "":

@@ -166,7 +166,7 @@ func copyError(of string) error {
 
 // runAs is Run for as long as the server keeps its name: that of its directories, unless the masters have given it one.
 func (s *Server) runAs(ctx context.Context, name string) error {
-	ln, err := httpx.Listen(s.cfg.Bind)
+	ln, err := s.cfg.Listen()
 	if err != nil {
 		return err
 	}

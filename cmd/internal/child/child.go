@@ -1,7 +1,7 @@
 // Package child runs parts of this program in processes of their own, so that a disk which crashes or blocks one part leaves the others alone.
 //
 // A child gets a title, the command line and the environment of its parent, and a text that says which part it is. It ends with its parent.
-// The parent can pass it a listening socket, and connections that the parent has accepted.
+// The parent passes it a listening socket, and can pass it connections that the parent has accepted.
 package child
 
 import (
@@ -32,7 +32,7 @@ const (
 type Process struct {
 	command  *exec.Cmd
 	link     *net.UnixConn
-	listener *net.TCPListener // nil if the child has got none
+	listener *net.TCPListener
 	stopping sync.Once
 	said     atomic.Uint32
 	done     chan struct{}
@@ -47,7 +47,7 @@ func WithoutTitle(args []string) (rest []string, isChild bool) {
 	return args, false
 }
 
-// Start starts a child, which lists of processes show with a title. It takes over listener, which may be nil.
+// Start starts a child, which lists of processes show with a title. It takes over listener.
 func Start(title, part string, listener *net.TCPListener) (_ *Process, err error) {
 	p := &Process{listener: listener, done: make(chan struct{})}
 	defer func() {
@@ -66,17 +66,14 @@ func Start(title, part string, listener *net.TCPListener) (_ *Process, err error
 		return nil, err
 	}
 	defer theirs.Close() //nolint:errcheck // it is a duplicate of a socket
+	socket, err := listener.File()
+	if err != nil {
+		return nil, err
+	}
+	defer socket.Close() //nolint:errcheck // it is a duplicate of a socket
 	p.command = &exec.Cmd{Path: program, Args: slices.Insert(slices.Clone(os.Args), 1, "["+title+"]"),
 		Env: append(os.Environ(), Variable+"="+part), Stdout: os.Stdout, Stderr: os.Stderr,
-		ExtraFiles: []*os.File{theirs}}
-	if listener != nil {
-		socket, err := listener.File()
-		if err != nil {
-			return nil, err
-		}
-		defer socket.Close() //nolint:errcheck // it is a duplicate of a socket
-		p.command.ExtraFiles = append(p.command.ExtraFiles, socket)
-	}
+		ExtraFiles: []*os.File{theirs, socket}}
 	if err := p.command.Start(); err != nil {
 		return nil, err
 	}
@@ -131,13 +128,15 @@ func (p *Process) release() {
 	if p.link != nil {
 		_ = p.link.Close() // it may be closed already
 	}
-	if p.listener == nil {
-		return
-	}
-	if raw, err := p.listener.SyscallConn(); err == nil {
+	refuseConnections(p.listener)
+	_ = p.listener.Close()
+}
+
+// refuseConnections makes a socket stop listening in all processes that have it.
+func refuseConnections(socket syscall.Conn) {
+	if raw, err := socket.SyscallConn(); err == nil { // it may be closed already
 		_ = raw.Control(func(fd uintptr) { _ = syscall.Shutdown(int(fd), syscall.SHUT_RDWR) })
 	}
-	_ = p.listener.Close()
 }
 
 // Ended reports whether the child has ended, and with which error.

@@ -1,7 +1,9 @@
 package child
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"os/signal"
@@ -13,6 +15,7 @@ import (
 type Parent struct {
 	Poked  chan os.Signal // by Process.Poke
 	link   *net.UnixConn
+	socket *os.File
 	passed chan net.Conn
 }
 
@@ -23,7 +26,7 @@ func Attach() (*Parent, error) {
 		return nil, fmt.Errorf("the environment variable %s is only for the processes that weed server -disks starts: %w", Variable, err)
 	}
 	signal.Ignore(syscall.SIGINT) // Ctrl-C reaches the whole process group, and the parent stops its children in order
-	p := &Parent{Poked: make(chan os.Signal, 1), link: link, passed: make(chan net.Conn, 128)}
+	p := &Parent{Poked: make(chan os.Signal, 1), link: link, socket: os.NewFile(listenerFile, "listener"), passed: make(chan net.Conn, 128)}
 	signal.Notify(p.Poked, syscall.SIGUSR1)
 	go p.receive()
 	return p, nil
@@ -73,14 +76,22 @@ func (p *Parent) Say(word byte) {
 }
 
 // Listen returns the socket that the parent has given to Start. It also yields the connections of Process.Pass.
+// Closing the result makes the port refuse connections, so that clients turn to other servers, until the next call of Listen.
 func (p *Parent) Listen() (net.Listener, error) {
-	f := os.NewFile(listenerFile, "listener")
-	defer f.Close() //nolint:errcheck // it is a duplicate of a socket
-	own, err := net.FileListener(f)
+	raw, err := p.socket.SyscallConn()
 	if err != nil {
 		return nil, err
 	}
-	l := &listener{Listener: own, passed: p.passed, accepted: make(chan accepted), closed: make(chan struct{})}
+	var listenErr error
+	err = raw.Control(func(fd uintptr) { listenErr = syscall.Listen(int(fd), math.MaxUint16) }) // the kernel lowers the backlog to its limit
+	if err = errors.Join(err, listenErr); err != nil {
+		return nil, fmt.Errorf("listen on the port that the parent has opened: %w", err)
+	}
+	own, err := net.FileListener(p.socket)
+	if err != nil {
+		return nil, err
+	}
+	l := &listener{Listener: own, socket: p.socket, passed: p.passed, accepted: make(chan accepted), closed: make(chan struct{})}
 	go l.accept()
 	return l, nil
 }
@@ -92,6 +103,7 @@ type accepted struct {
 
 type listener struct {
 	net.Listener
+	socket   *os.File
 	passed   chan net.Conn
 	accepted chan accepted
 	closed   chan struct{}
@@ -127,6 +139,7 @@ func (l *listener) Close() (err error) {
 	l.closing.Do(func() {
 		close(l.closed)
 		err = l.Listener.Close()
+		refuseConnections(l.socket)
 	})
 	return err
 }

@@ -270,7 +270,8 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 	cfg := supervisor.Config{Disks: set, Master: supervisor.Port{Bind: p.master.Bind, Address: p.master.Address}, Peers: p.peers[1:], Trust: p.guard.Peers(), Log: logger,
 		MoveAfter: min(p.master.RepairDelay, 30*time.Second)} // a disk that is mounted late should not cost a copy of all metadata
 	for i := range p.paths {
-		cfg.Volumes = append(cfg.Volumes, p.volumeAt(i, len(set.Seats)).URL)
+		v := p.volumeAt(i, len(set.Seats))
+		cfg.Volumes = append(cfg.Volumes, supervisor.Port{Bind: v.Bind, Address: v.URL})
 	}
 	for seat := range diskset.ManySeats {
 		cfg.Seats = append(cfg.Seats, supervisor.Port{Bind: p.listen(p.seatPort(seat)), Address: p.advertise(p.seatPort(seat))})

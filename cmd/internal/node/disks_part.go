@@ -59,6 +59,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 	roster.EmptyUnreadable(vfs.OS, path)
 	v.FS = view.FS{FS: diskset.OwnDisk{FS: &diskset.Headroom{FS: vfs.OS, Path: path}, Path: path, ID: me.Disk}, Dirs: []string{path}}
 	v.Disk, v.Machine, v.Machines, v.SharedDevice = true, me.Machine, len(p.master.Peers), me.SharedDevice
+	v.Listen = parent.Listen
 	return p.run(cmd.Context(), logger, &servers{volume: &v})
 }
 

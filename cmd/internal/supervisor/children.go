@@ -56,6 +56,14 @@ func (j *job) stop(patience time.Duration) {
 	*j = job{}
 }
 
+// postpone sets the next start of a child that has ended or has not begun. The pause grows while that keeps happening.
+func (j *job) postpone() {
+	if j.pause = min(max(2*j.pause, roundTime), maxRestartPause); time.Since(j.started) > time.Minute {
+		j.pause = 0
+	}
+	j.process, j.retry = nil, time.Now().Add(j.pause)
+}
+
 // start starts what does not run, and restarts what runs on another disk than it should.
 func (c *children) start() {
 	for number, seat := range c.Disks.Seats {
@@ -109,10 +117,7 @@ func (c *children) reap(j *job) {
 	}
 	// A retired seat has ended on purpose. It keeps its word until the next round has given it a new directory.
 	if ended, err := j.process.Ended(); ended && j.said() != seatRetired {
-		if j.pause = min(max(2*j.pause, roundTime), maxRestartPause); time.Since(j.started) > time.Minute {
-			j.pause = 0
-		}
-		j.process, j.retry = nil, time.Now().Add(j.pause)
+		j.postpone()
 		c.Log.Error("a process has ended, and is started again when its disk is there", "disk", j.path, "error", err)
 	}
 }
@@ -128,12 +133,12 @@ func (c *children) keep(j *job, about string, me Part) {
 	}
 	me.Machine, me.Secret, me.Seats, me.Disk = c.Disks.Machine, c.Secret, len(c.seats), c.Disks.At(me.Ordinal)
 	me.SharedDevice = c.Disks.SharedDevice(me.Ordinal)
+	j.started, j.seats = time.Now(), me.Seats
 	var err error
 	if j.process, err = c.launch(&me); err != nil {
-		j.retry = time.Now().Add(maxRestartPause)
+		j.postpone()
 		c.Log.Error("a process could not be started", "disk", j.path, "error", err)
 	}
-	j.started, j.seats = time.Now(), me.Seats
 }
 
 func (c *children) launch(me *Part) (*child.Process, error) {
@@ -141,15 +146,16 @@ func (c *children) launch(me *Part) (*child.Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The parent opens a seat's port, so that it can take the port back from a process that is stuck in its disk.
-	var port *net.TCPListener
+	// The parent opens the port, so that it can take the port back from a process that is stuck in its disk.
+	ports, number := c.Volumes, me.Ordinal
 	if me.Seat != nil {
-		ln, err := httpx.Listen(c.Seats[me.Seat.Number].Bind)
-		if err != nil {
-			return nil, err
-		}
-		port, _ = ln.(*net.TCPListener) // it always is one
+		ports, number = c.Seats, me.Seat.Number
 	}
+	ln, err := httpx.Listen(ports[number].Bind)
+	if err != nil {
+		return nil, err
+	}
+	port, _ := ln.(*net.TCPListener) // it always is one
 	return child.Start(me.Role()+" "+c.Disks.Path(me.Ordinal), string(text), port)
 }
 
@@ -159,12 +165,12 @@ func (c *children) stop() {
 	var seats, volumes sync.WaitGroup
 	for number := range c.seats {
 		seats.Go(func() {
-			c.drain(&c.seats[number], c.Disks.Ordinal(c.Disks.Seats[number].Disk), func() bool { return true }, "")
+			c.drain(&c.seats[number], c.Disks.Ordinal(c.Disks.Seats[number].Disk), func() bool { return true })
 		})
 	}
 	var seatsEnded atomic.Bool
 	for i := range c.volumes {
-		volumes.Go(func() { c.drain(&c.volumes[i], i, seatsEnded.Load, c.Volumes[i]) })
+		volumes.Go(func() { c.drain(&c.volumes[i], i, seatsEnded.Load) })
 	}
 	seats.Wait()
 	seatsEnded.Store(true)
@@ -178,8 +184,7 @@ func (c *children) stop() {
 }
 
 // drain asks a child to end as soon as isDue holds, and lets it finish its requests while the disk with an ordinal works.
-// ownPort is the address of a port that the child has opened itself, or "".
-func (c *children) drain(j *job, ordinal int, isDue func() bool, ownPort string) {
+func (c *children) drain(j *job, ordinal int, isDue func() bool) {
 	if j.process == nil {
 		return
 	}
@@ -190,8 +195,7 @@ func (c *children) drain(j *job, ordinal int, isDue func() bool, ownPort string)
 	}
 	j.process.Terminate()
 	start, worked := time.Now(), time.Now()
-	// A process that is killed while a disk blocks it keeps its port. So a volume server that is still starting gets the time to close it.
-	for ; time.Since(start) < drainTime && (time.Since(worked) < evictTime || isOpen(ownPort)); <-look.C {
+	for ; time.Since(start) < drainTime && time.Since(worked) < evictTime; <-look.C {
 		if ended, _ := j.process.Ended(); ended {
 			break
 		}
@@ -200,15 +204,4 @@ func (c *children) drain(j *job, ordinal int, isDue func() bool, ownPort string)
 		}
 	}
 	j.stop(0)
-}
-
-func isOpen(address string) bool {
-	if address == "" {
-		return false
-	}
-	conn, err := net.DialTimeout("tcp", address, roundTime)
-	if err == nil {
-		_ = conn.Close() // nothing was sent
-	}
-	return err == nil
 }

@@ -35,7 +35,7 @@ func fetchOrders(ctx context.Context, c *client.Client, masters, volumes []strin
 func (r *reporter) obey(ctx context.Context, order wire.DiskOrder) {
 	var answer wire.DiskAnswer
 	var err error
-	switch i := slices.Index(r.Volumes, order.Server); {
+	switch i := slices.Index(addresses(r.Volumes), order.Server); {
 	case i < 0 || filepath.Clean(r.Disks.Path(i)) != filepath.Clean(order.Command.Dir):
 		err = fmt.Errorf("%.200q is not the directory of this server: disk.list shows the directories", order.Command.Dir)
 	case r.isServed(i): // the same disk is still there. Its volume server knows whether it was given up, and is to be taken back

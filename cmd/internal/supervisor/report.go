@@ -42,7 +42,7 @@ func (r *reporter) report(ctx context.Context) {
 		if !status.State.Broken() {
 			status = disk.Status{State: disk.Failed, Reason: "its volume server keeps ending: see the log"}
 		}
-		send(server, wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason}, func(c wire.DiskCommand) error {
+		send(server.Address, wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason}, func(c wire.DiskCommand) error {
 			return r.command(ctx, i, c)
 		})
 	}
@@ -122,7 +122,7 @@ func (r *reporter) command(ctx context.Context, i int, c wire.DiskCommand) error
 	// The masters begin to rebuild the copies when they have the outcome, and should know the new disk by then.
 	ctx, cancel := context.WithTimeout(ctx, wire.DiskOrderTime/2)
 	defer cancel()
-	for r.client.GetJSON(ctx, r.Volumes[i], "/readyz", nil) != nil {
+	for r.client.GetJSON(ctx, r.Volumes[i].Address, "/readyz", nil) != nil {
 		if !pause.For(ctx, roundTime/5) {
 			return fmt.Errorf("%s is accepted, but its volume server is not ready yet: disk.list shows when it is ok", path)
 		}

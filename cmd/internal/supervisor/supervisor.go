@@ -32,10 +32,17 @@ const (
 // A Port is where a server listens, and the address under which others know it.
 type Port struct{ Bind, Address string }
 
+func addresses(ports []Port) (all []string) {
+	for _, port := range ports {
+		all = append(all, port.Address)
+	}
+	return all
+}
+
 // Config describes a machine.
 type Config struct {
 	Disks   *diskset.Set // open; only the supervisor may use it while Run runs
-	Volumes []string     // the address of the volume server at each path of Disks, without the fast directories
+	Volumes []Port       // of the volume server at each path of Disks, without the fast directories
 	Seats   []Port       // one for each seat that the machine has, or may get
 	// Master is the port of -master.port. Without Peers the supervisor opens it, and passes its connections to the seats.
 	Master Port
@@ -76,7 +83,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	seats, reports := &seating{machine: m, children: all}, &reporter{machine: m, children: all}
 	orders, masters := make(chan wire.DiskOrder), m.masters()
-	passing.Go(func() { fetchOrders(ctx, m.client, masters, cfg.Volumes, orders) })
+	passing.Go(func() { fetchOrders(ctx, m.client, masters, addresses(cfg.Volumes), orders) })
 	for pause.For(ctx, roundTime) {
 		var order wire.DiskOrder
 		select {
@@ -101,12 +108,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 }
 
 // ownMasters returns the addresses of the seats that the machine has now.
-func (m *machine) ownMasters() (all []string) {
-	for _, port := range m.Seats[:len(m.Disks.Seats)] {
-		all = append(all, port.Address)
-	}
-	return all
-}
+func (m *machine) ownMasters() []string { return addresses(m.Seats[:len(m.Disks.Seats)]) }
 
 // masters returns the addresses of the machine's seats, and then of its peers.
 func (m *machine) masters() []string { return append(m.ownMasters(), m.Peers...) }

@@ -3,12 +3,17 @@
 package testcluster_test
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weed/internal/test/loopdisk"
+	"weed/internal/test/testcluster"
+	"weed/internal/wire"
 )
 
 func newLoopDisk(t *testing.T) *loopdisk.Disk {
@@ -17,6 +22,7 @@ func newLoopDisk(t *testing.T) *loopdisk.Disk {
 }
 
 // TestDisksReplaceOneThatHangs: the processes of the old disk can't end, and the new disk needs their ports.
+// The volume server gets no chance to close its port, as if it were still starting, or starved of CPU.
 func TestDisksReplaceOneThatHangs(t *testing.T) {
 	t.Parallel()
 	if !loopdisk.InPrivateMounts(t) {
@@ -32,11 +38,38 @@ func TestDisksReplaceOneThatHangs(t *testing.T) {
 
 	hung.Freeze()
 	c.awaitShell(m, "disk.list", "failed")
+	testcluster.WaitFor(t, "the volume server of the disk is stopped", func() error {
+		pid, err := stuckChild(m.PID(), wire.RoleVolume+" "+hung.Dir)
+		if err != nil {
+			return err
+		}
+		return syscall.Kill(pid, syscall.SIGSTOP)
+	})
 	hung.Swap()
 	c.awaitShell(m, "disk.replace "+hung.Dir, "is in service")
 	c.awaitWhole(m.seats()...)
 	c.wantObjects(m.s3, "/first")
-	if log := m.Log(); strings.Contains(log, "address already in use") {
+	if log := m.Log(); strings.Contains(log, "is in use") {
 		t.Error(log)
 	}
+}
+
+// stuckChild returns the id of the child process with a title, once one of its threads waits for a disk.
+func stuckChild(parent int, title string) (pid int, err error) {
+	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", parent))
+	for _, list := range lists {
+		children, _ := os.ReadFile(list) // the thread may have ended
+		for id := range strings.FieldsSeq(string(children)) {
+			if line, _ := os.ReadFile("/proc/" + id + "/cmdline"); !strings.Contains(string(line), "["+title+"]") {
+				continue
+			}
+			threads, _ := filepath.Glob("/proc/" + id + "/task/*/status")
+			for _, thread := range threads {
+				if status, _ := os.ReadFile(thread); strings.Contains(string(status), "State:\tD") {
+					return strconv.Atoi(id)
+				}
+			}
+		}
+	}
+	return 0, fmt.Errorf("no process [%s] waits for a disk", title)
 }
