@@ -165,6 +165,18 @@ func (l *Links) greet(from replication.Server) {
 	}
 }
 
+// renew replaces the connection to a server that has connected again, although its last connection was still open. The kernel keeps
+// the sockets of a killed process while one of its threads waits for a disk. Frames for the next process would vanish in such a socket
+// until its buffer is full, which takes a long time if they are small.
+func (l *Links) renew(to replication.Server) {
+	l.mu.RLock()
+	p := l.peers[to]
+	l.mu.RUnlock()
+	if p != nil && p.hangUpIfOlder(l.cfg.MaxBackoff) { // a young connection stays, or two servers could renew theirs in turn for ever
+		l.cfg.Logger.Info("replication: the server may have a new process, so the connection is replaced", "server", to)
+	}
+}
+
 // Peer tells how sending to a server goes. The numbers are those since New.
 type Peer struct {
 	Server    replication.Server

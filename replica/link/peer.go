@@ -25,7 +25,8 @@ type peer struct {
 	wake   sync.Cond  // the writer waits for it while idle
 	idle   bool
 	queue  []Frame
-	w      *writer // while there is a connection
+	w      *writer   // while there is a connection
+	since  time.Time // when that connection began
 	line   line
 	wanted bool // something was dropped since the last attempt to connect
 	closed bool
@@ -37,7 +38,7 @@ type line uint8
 const (
 	down line = iota // there is none; frames wait for the next attempt
 	up
-	broken   // the other end has closed it
+	broken   // one of the two ends has given it up
 	refusing // none is tried for now, and frames are dropped
 )
 
@@ -96,6 +97,18 @@ func (p *peer) close() {
 	p.closed = true
 	p.mu.Unlock()
 	p.wake.Broadcast()
+}
+
+// hangUpIfOlder ends a connection that has reached an age, and reports whether there was such a connection.
+func (p *peer) hangUpIfOlder(age time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.line != up || time.Since(p.since) < age {
+		return false
+	}
+	p.line = broken
+	p.wake.Broadcast()
+	return true
 }
 
 // run connects whenever there is something to send, until Close.
@@ -189,7 +202,7 @@ func (p *peer) connect() (net.Conn, error) {
 func (p *peer) converse(conn net.Conn) error {
 	w := newWriter(p, conn)
 	p.mu.Lock()
-	p.line, p.w = up, w
+	p.line, p.w, p.since = up, w, time.Now()
 	p.mu.Unlock()
 	stop := context.AfterFunc(p.links.ctx, func() { _ = conn.Close() })
 	watched := make(chan error, 1)

@@ -61,6 +61,7 @@ func (l *Links) Serve(conn net.Conn, from replication.Server) error {
 	}()
 	if old != nil {
 		old.close()
+		l.renew(from)
 		<-old.done
 	}
 	l.greet(from)

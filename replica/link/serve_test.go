@@ -1,12 +1,15 @@
 package link
 
 import (
+	"context"
 	"errors"
 	"io"
 	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"weed/replication"
 )
@@ -107,6 +110,43 @@ func TestNewerConnectionReplacesOlder(t *testing.T) {
 	}
 	second.Close()
 	n.wantServed(t, nil)
+}
+
+// TestNewProcessGetsNewConnection: the sockets of a killed process stay open while one of its threads waits for a disk.
+func TestNewProcessGetsNewConnection(t *testing.T) {
+	for name, c := range map[string]struct {
+		young time.Duration
+		dials int64
+	}{"an old connection": {time.Nanosecond, 2}, "a young connection": {time.Hour, 1}} {
+		t.Run(name, func(t *testing.T) {
+			var dials atomic.Int64
+			own, theirs := newInbox(), newInbox()
+			other := startNode(t, "127.0.0.1:0", theirs, nil)
+			n := startNode(t, "127.0.0.1:0", own, func(cfg *Config) {
+				cfg.MaxBackoff = c.young
+				cfg.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+					dials.Add(1)
+					return new(net.Dialer).DialContext(ctx, "tcp", addr)
+				}
+			})
+			n.Send(other.self, ackOf(1, 1))
+			theirs.next(t)
+			for range 2 { // the old process, and then the new one
+				rawDial(t, n, other.self).Write(encoded(t, ackOf(1, 1)))
+				own.next(t)
+			}
+			if c.dials > 1 {
+				other.wantServed(t, nil)
+			}
+			eventually(t, "a frame arrives", func() bool {
+				n.Send(other.self, ackOf(1, 2))
+				return len(theirs.frames) > 0
+			})
+			if got := dials.Load(); got != c.dials {
+				t.Errorf("%d connections, want %d", got, c.dials)
+			}
+		})
+	}
 }
 
 func TestAccept(t *testing.T) {
