@@ -29,8 +29,9 @@ func (b *Bucket) KeyFor(sent string) string {
 // SetDropsSlash changes whether a bucket drops the leading slash of a key.
 // Errors: ErrSlash, format.ErrOld, format.ErrFrozen, format.ErrInUse, and those of ChangeBucket.
 func SetDropsSlash(ctx context.Context, b *Buckets, bucket string, drops bool) error {
+	var dropped bool
 	set := func(ctx context.Context, drops bool) error {
-		_, err := b.ChangeBucket(ctx, bucket, func(in *Bucket) error { in.DropsSlash = drops; return nil })
+		_, err := b.ChangeBucket(ctx, bucket, func(in *Bucket) error { dropped, in.DropsSlash = in.DropsSlash, drops; return nil })
 		return err
 	}
 	if !drops {
@@ -44,10 +45,10 @@ func SetDropsSlash(ctx context.Context, b *Buckets, bucket string, drops bool) e
 	}
 	// Such a key may have been written just before the setting. No later write can add one.
 	err := b.catalog.checkNoSlash(ctx, bucket)
-	if err != nil {
+	if err != nil && !dropped { // a request that merely repeats the setting must not take it away
 		return errors.Join(err, set(context.WithoutCancel(ctx), false))
 	}
-	return nil
+	return err
 }
 
 // IsUnknownSetting reports whether a change was refused because the store, or one of its servers, is too old for the setting.

@@ -25,8 +25,8 @@ import (
 //   - The record's actions give each retired name a random suffix. The suffix is a part of the id of the name's next holder.
 //
 // An action is the hash of a name followed by its suffix, or a star followed by the suffix of all names that have no action. Earlier
-// releases skip these records, and keep them. The records give no rights, and deletions work without the secret. So they are read
-// without their seal, which they have only so that the secret.reseal of an earlier release accepts them.
+// releases skip these records, and keep them. The records give no rights, so they are read
+// without their seal. They have a seal only so that the secret.reseal of an earlier release accepts them.
 const (
 	retiredRecords = 64
 	// maxRetiredNames fit into one record. Of all names that can be in use, about 128 belong to each record.
