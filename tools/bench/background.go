@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -91,6 +92,7 @@ func (s *slowStore) restart(scrubMBps int) error {
 			}
 		}
 		err := s.disks.remount()
+		syscall.Sync() // or the system would write the images of the models in the middle of a measurement, and delay their reads
 		for i := range s.servers {
 			err = errors.Join(err, s.startServer(i, scrubMBps))
 		}

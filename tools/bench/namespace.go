@@ -108,3 +108,8 @@ func (b *bench) inScratch(measure func() error) (err error) {
 	defer b.stopAll()
 	return measure()
 }
+
+// letOthersIn lets a server that runs as another user reach the directory of a part, which inScratch has put into that of the run.
+func (b *bench) letOthersIn() error {
+	return errors.Join(os.Chmod(b.dir, 0o711), os.Chmod(filepath.Dir(b.dir), 0o711)) //nolint:gosec // nobody can list them
+}

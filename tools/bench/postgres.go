@@ -26,7 +26,7 @@ func (b *bench) startDatabase() (*database, error) {
 	}
 	dir, err1 := os.MkdirTemp(b.dir, "postgres-")
 	addr, err2 := freeAddr()
-	if err := errors.Join(err1, err2, os.Chmod(b.dir, 0o711), os.Chmod(dir, 0o777)); err != nil {
+	if err := errors.Join(err1, err2, b.letOthersIn(), os.Chmod(dir, 0o777)); err != nil {
 		return nil, err
 	}
 	d := &database{url: "postgres://weed@" + addr + "/postgres?sslmode=disable", dir: dir}

@@ -117,7 +117,7 @@ func (b *bench) startNginx() (*process, error) {
 			return nil, err
 		}
 	}
-	if err := os.Chmod(b.dir, 0o755); err != nil { //nolint:gosec // as above
+	if err := b.letOthersIn(); err != nil {
 		return nil, err
 	}
 	addr, err := freeAddr()
