@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -31,6 +32,16 @@ const (
 	cookie   = blob.Cookie(0x1234)
 	volume   = blob.VolumeID(7)
 )
+
+// onFakeTime runs a test in which leases run out. In real time, a busy machine would also end the leases of healthy servers.
+// Such a test must not be parallel: the pool of operations holds channels, and a channel can't be used both inside and outside a bubble.
+func onFakeTime(t *testing.T, test func(*testing.T)) {
+	t.Helper()
+	emptyPool := func() { operations = sync.Pool{New: operations.New} }
+	emptyPool()
+	defer emptyPool()
+	synctest.Test(t, test)
+}
 
 // cluster is servers that reach each other over pipes, and the masters' record of one volume.
 type cluster struct {
@@ -58,8 +69,14 @@ type server struct {
 	wg    sync.WaitGroup
 }
 
+// newCluster needs onFakeTime.
 func newCluster(t testing.TB, members ...replication.Server) *cluster {
-	return newClusterThatSyncs(t, storage.SyncAlways, lease, members...)
+	return newClusterThatSyncs(t, storage.SyncAlways, time.Second, members...)
+}
+
+// newPatientCluster is for real time, in which commits take time and writers never all rest. No copy is left out for being slow.
+func newPatientCluster(t testing.TB, members ...replication.Server) *cluster {
+	return newClusterThatSyncs(t, storage.SyncAlways, deadline, members...)
 }
 
 func newClusterThatSyncs(t testing.TB, policy storage.SyncPolicy, lease time.Duration, members ...replication.Server) *cluster {

@@ -38,23 +38,25 @@ func TestOneFunctionAppends(t *testing.T) {
 	}
 	for copies := 1; copies <= 3; copies++ {
 		t.Run(fmt.Sprint(copies), func(t *testing.T) {
-			var disk *vfs.Mem
-			var v *Volume
-			if copies == 1 {
-				disk = vfs.NewMem()
-				_, v = createTestVolume(t, disk, storage.Config{})
-			} else {
-				names := []replication.Server{"a", "b", "c"}[:copies]
-				c := newCluster(t, names...)
-				c.settled(names...)
-				disk, v = c.servers["a"].disk, c.servers["a"].v
-			}
-			mustPut(t, v, 1, []byte("before"))
-			disk.SetFault(broken)
-			defer disk.SetFault(nil)
-			if err := v.Put(&storage.Needle{Key: 2, Cookie: testCookie, Data: []byte("x")}); !errors.Is(err, syscall.EIO) {
-				t.Errorf("a put that is written elsewhere: %v", err)
-			}
+			onFakeTime(t, func(t *testing.T) {
+				var disk *vfs.Mem
+				var v *Volume
+				if copies == 1 {
+					disk = vfs.NewMem()
+					_, v = createTestVolume(t, disk, storage.Config{})
+				} else {
+					names := []replication.Server{"a", "b", "c"}[:copies]
+					c := newCluster(t, names...)
+					c.settled(names...)
+					disk, v = c.servers["a"].disk, c.servers["a"].v
+				}
+				mustPut(t, v, 1, []byte("before"))
+				disk.SetFault(broken)
+				defer disk.SetFault(nil)
+				if err := v.Put(&storage.Needle{Key: 2, Cookie: testCookie, Data: []byte("x")}); !errors.Is(err, syscall.EIO) {
+					t.Errorf("a put that is written elsewhere: %v", err)
+				}
+			})
 		})
 	}
 }

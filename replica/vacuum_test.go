@@ -40,7 +40,7 @@ func (c *cluster) compact(servers ...*server) storage.Origin {
 // Copies are compacted one after the other while blobs are written, replaced and deleted, and are the same afterwards.
 func TestVacuum(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, "a", "b", "c")
+	c := newPatientCluster(t, "a", "b", "c")
 	c.settled("a", "b", "c")
 	a, b, d := c.servers["a"], c.servers["b"], c.servers["c"]
 	var stop atomic.Bool
@@ -78,41 +78,42 @@ func TestVacuum(t *testing.T) {
 // A server that was away while the others compacted what it had not heard of is brought a new log; one that has what
 // was compacted gets what is new, and is compacted afterwards.
 func TestVacuumWhileAway(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, "a", "b", "c")
-	c.settled("a", "b", "c")
-	a, b, d := c.servers["a"], c.servers["b"], c.servers["c"]
-	for key := range blob.Key(20) {
-		must(t, a.put(key+1, "old"))
-	}
-	c.wantAlike(a, b, d)
-	disk := d.kill()
-	c.settled("a", "b")
-	for key := range blob.Key(19) {
-		must(t, a.delete(key+1))
-	}
-	origin := c.compact(a, b)
-	d = c.start("c", disk, nil)
-	must(t, a.replica().Change("c", "", "", ""))
-	c.settled("a", "b", "c")
-	if d.v.Origin() != origin {
-		t.Errorf("%+v came back to %+v", origin, d.v.Origin())
-	}
-	c.want(1, "", a, b, d)
-	c.want(20, "old", a, b, d)
-	c.wantAlike(a, b, d)
+	onFakeTime(t, func(t *testing.T) {
+		c := newCluster(t, "a", "b", "c")
+		c.settled("a", "b", "c")
+		a, b, d := c.servers["a"], c.servers["b"], c.servers["c"]
+		for key := range blob.Key(20) {
+			must(t, a.put(key+1, "old"))
+		}
+		c.wantAlike(a, b, d)
+		disk := d.kill()
+		c.settled("a", "b")
+		for key := range blob.Key(19) {
+			must(t, a.delete(key+1))
+		}
+		origin := c.compact(a, b)
+		d = c.start("c", disk, nil)
+		must(t, a.replica().Change("c", "", "", ""))
+		c.settled("a", "b", "c")
+		if d.v.Origin() != origin {
+			t.Errorf("%+v came back to %+v", origin, d.v.Origin())
+		}
+		c.want(1, "", a, b, d)
+		c.want(20, "old", a, b, d)
+		c.wantAlike(a, b, d)
 
-	c.compact(a, b) // which the third has all of
-	disk = d.kill()
-	c.settled("a", "b")
-	must(t, a.delete(20))
-	d = c.start("c", disk, nil)
-	must(t, a.replica().Change("c", "", "", ""))
-	c.settled("a", "b", "c")
-	if d.v.Origin() != origin {
-		t.Errorf("a copy that lacked nothing of what was compacted has become %+v", d.v.Origin())
-	}
-	c.compact(a, b, d)
-	c.want(20, "", a, b, d)
-	c.wantAlike(a, b, d)
+		c.compact(a, b) // which the third has all of
+		disk = d.kill()
+		c.settled("a", "b")
+		must(t, a.delete(20))
+		d = c.start("c", disk, nil)
+		must(t, a.replica().Change("c", "", "", ""))
+		c.settled("a", "b", "c")
+		if d.v.Origin() != origin {
+			t.Errorf("a copy that lacked nothing of what was compacted has become %+v", d.v.Origin())
+		}
+		c.compact(a, b, d)
+		c.want(20, "", a, b, d)
+		c.wantAlike(a, b, d)
+	})
 }
