@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -116,10 +117,20 @@ func testVerifyDangling(t *testing.T, m, v, f *testcluster.Server) {
 func testVerifyWithout(t *testing.T, m, v, f *testcluster.Server, leak string) {
 	t.Helper()
 	v.Kill()
-	r, code := verify(t, m, f, "-fix -moveDangling -grace=0s")
-	if code != 1 || r.Failures == 0 || len(r.Problems) == 0 || r.Queued != 0 || r.Dangling != 0 {
-		t.Errorf("without the volume server: exit code %d, %+v", code, r)
-	}
+	// The files are listed only after the master has dropped the server. Both states are checked, because either can come first.
+	testcluster.WaitFor(t, "the files of the dropped server are listed", func() error {
+		r, code := verify(t, m, f, "-fix -moveDangling -grace=0s")
+		takenForLost := slices.ContainsFunc(r.DanglingFiles, func(file filer.DanglingFile) bool {
+			return file.MovedTo != "" || !strings.HasPrefix(file.Reason, "no server that is up has volume")
+		})
+		if code != 1 || r.Failures == 0 || len(r.Problems) == 0 || r.Queued != 0 || takenForLost {
+			t.Fatalf("without the volume server: exit code %d, %+v", code, r)
+		}
+		if r.Dangling != 5 {
+			return fmt.Errorf("%+v", r)
+		}
+		return nil
+	})
 	v.Restart()
 	expect(t, http.StatusOK, "leak", http.MethodGet, leak, "")
 	testcluster.WaitFor(t, "the leak is found when the server is there again", func() error {
