@@ -32,6 +32,7 @@ SPACE_DISKS ?= 7
 
 # Tests have a fixed seed. SEED=7 gives another one, and SEED=new draws one, as the long runs do by default.
 SEED ?= $(if $(filter chaos faults life,$(MAKECMDGOALS)),new,1)
+$(if $(shell [[ "$(SEED)" =~ ^(new|[1-9][0-9]*)$$ ]] || echo bad),$(error SEED=$(SEED): give a positive number, or SEED=new))
 export WEEDTEST_SEED := $(if $(filter new,$(SEED)),$(shell echo $$((RANDOM * 32768 + RANDOM + 1))),$(SEED))
 $(if $(filter new,$(SEED)),$(info SEED=$(WEEDTEST_SEED) repeats this run))
 
@@ -176,7 +177,7 @@ test: go ## [Everyday] run the tests that need only Go
 test-quick: test
 
 # These tests only read source code, or run the servers as other processes, which the race detector does not see.
-NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/test/loopdisk weed/internal/arch weed/deploy/demo weed/cmd/weed
+NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/test/loopdisk weed/internal/arch weed/deploy/demo weed/cmd/weed weed/tools/stress
 # The race detector needs C. Its tests need so much CPU that a fourth package would only starve the others.
 RACE_TEST = CGO_ENABLED=1 $(subst -p=4,-p=3,$(TEST)) -race
 
@@ -210,7 +211,8 @@ COUNT ?= 20
 
 .PHONY: stress
 stress: go ## [Everyday] repeat the tests that were added or changed since BASE (origin) COUNT (20) times, under load
-	@tools/stress.sh $(BASE) $(GO) test $(INTEGRATION) -vet=off -count=$(COUNT) -failfast -timeout=2h $(TESTFLAGS)
+	@[[ "$(COUNT)" =~ ^[1-9][0-9]*$$ ]] || { echo "COUNT=$(COUNT): give a positive number" >&2; exit 1; }
+	@exec tools/stress/stress.sh "$(BASE)" $(GO) test $(INTEGRATION) -vet=off -count=$(COUNT) -failfast -timeout=2h $(TESTFLAGS)
 
 SYSTEMS ?= linux/arm64 darwin/arm64 linux/arm freebsd/amd64
 

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"path/filepath"
+	"runtime"
 	"testing"
 	"time"
 
@@ -79,8 +80,10 @@ func TestWorkOfAMaster(t *testing.T) {
 		t.Fatal(err)
 	}
 	f, err := newFleet(size{servers, volumes, 2}, masters.addrs, 500*time.Millisecond, 1<<20)
-	if err != nil {
+	if err != nil && runtime.GOOS != "linux" {
 		t.Skip(err)
+	} else if err != nil {
+		t.Fatal(err)
 	}
 	defer func() {
 		if err := f.close(); err != nil {
