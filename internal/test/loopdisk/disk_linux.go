@@ -164,6 +164,7 @@ func (d *Disk) Fill() (free func()) {
 	return func() {
 		if err := os.Remove(f.Name()); !errors.Is(err, os.ErrNotExist) { // a power cut may have removed it
 			d.must(err)
+			d.must(d.root.Sync()) // or the next power cut would fill the disk again
 		}
 	}
 }
