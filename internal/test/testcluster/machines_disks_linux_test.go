@@ -56,7 +56,7 @@ func TestMachinesChaosOfDisks(t *testing.T) {
 		disks: map[*machine][]*loopdisk.Disk{}}
 	objects := &objectWork{t: t, seed: seed, begun: time.Now()}
 	for _, m := range c.all {
-		// The clients of all cases together store more than 2 GiB on each machine.
+		// The clients would fill a volume disk of 2 GiB before the last case.
 		disks := []*loopdisk.Disk{newLoopDisk(t), newLoopDisk(t), loopdisk.New(t, filepath.Join(t.TempDir(), "disk"), "8G")}
 		c.disks[m], m.dir, objects.addrs = disks, disks[volumeDisk].Dir, append(objects.addrs, m.s3)
 		c.join(m, "-master.mdir="+filepath.Join(disks[masterDisk].Dir, "master"), "-filer.dir="+filepath.Join(disks[metadataDisk].Dir, "filer"),
