@@ -50,7 +50,10 @@ func (v *Volume) SizeOf(key blob.Key) (Size, bool) {
 	return size, ok
 }
 
-func (v *Volume) expired(n *Needle) bool { return v.ExpiredAt(n, v.cfg.Now()) }
+func (v *Volume) expired(n *Needle) bool {
+	end, expires := v.expiryOf(n)
+	return expires && !v.cfg.Cutoff().Before(end)
+}
 
 // ExpiredAt says whether a needle's time to live is over. It counts from the append, or in volumes that do
 // not know that, from the last modification.

@@ -54,6 +54,8 @@ type Config struct {
 	Shards erasure.Network
 	// Disk says that the store is one disk of `weed server -disks`: see MarkDisk.
 	Disk bool
+	// Cutoff is the time by which blobs expire; Now by default. It differs from Now, which stamps new blobs, while the clock is in doubt.
+	Cutoff func() time.Time
 }
 
 func (c Config) withDefaults() Config {
@@ -62,6 +64,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Cutoff == nil {
+		c.Cutoff = c.Now
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -14,7 +14,7 @@ var ErrAlive = errors.New("the volume's time to live has not expired")
 // acknowledged any more that the volume's deletion would take away.
 func (l *Log) Expire(lastAppend time.Time) error {
 	v, ttl := l.v, l.v.superblock.TTL.Duration()
-	over := ttl > 0 && v.cfg.Now().Sub(lastAppend) >= ttl+time.Second // to the end of that second
+	over := ttl > 0 && v.cfg.Cutoff().Sub(lastAppend) >= ttl+time.Second // to the end of that second
 	if !over || l.Pending() > 0 || v.stats.modifiedAtUnix.Load() > lastAppend.Unix() {
 		return fmt.Errorf("volume %d: %w", v.id, ErrAlive)
 	}

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"sync"
 	"testing"
 	"time"
 
@@ -89,5 +90,56 @@ func TestVolumeIsOver(t *testing.T) {
 	}
 	if err := eternal.Expire(time.Unix(0, 0)); !errors.Is(err, ErrAlive) {
 		t.Error(err)
+	}
+}
+
+const year = 365 * 24 * time.Hour
+
+var ttlOfAYear = blob.TTL{Count: 1, Unit: blob.TTLYear}
+
+func TestAWriteIn1970ExpiresNoVolume(t *testing.T) {
+	clock := newFakeClock()
+	s := openTestStore(t, vfs.NewMem(), Config{Now: clock.Now})
+	defer closeStore(t, s)
+	v, err := s.Create(7, "", blob.Placement{}, ttlOfAYear)
+	if err != nil {
+		t.Fatal(err)
+	}
+	mustPut(t, v, 1, []byte("alive"))
+	written, jump := v.Status().ModifiedAt, clock.Now().Sub(time.Unix(100, 0))
+	clock.advance(-jump)
+	mustPut(t, v, 2, []byte("of 1970"))
+	clock.advance(jump)
+	if last := v.Status().ModifiedAt; !last.Equal(written) || !errors.Is(v.Expire(last), ErrAlive) {
+		t.Errorf("the last write was at %v, want %v. The volume is %v", last, written, v.ReadOnly())
+	}
+	wantData(t, v, 2, []byte("of 1970"))
+}
+
+func TestAVacuumThatRanAheadLosesNoLaterBlob(t *testing.T) {
+	// A blob that is written before the vacuum has ended has an early time, like all blobs that release 0.6.0 has written after the vacuum.
+	for _, during := range []bool{false, true} {
+		clock := newFakeClock()
+		s, v := createTestVolume(t, vfs.NewMem(), Config{Now: clock.Now})
+		mustPut(t, v, 1, []byte("eternal"))
+		put := sync.OnceValue(func() error {
+			return v.Put(&Needle{Key: 2, Cookie: testCookie, Data: []byte("alive"), TTL: ttlOfAYear})
+		})
+		ahead := CompactOptions{AsOf: clock.Now().Add(10 * year)}
+		if during {
+			ahead.Pace = func(int) error { return put() }
+		}
+		if _, err := v.Compact(ahead); err != nil || put() != nil {
+			t.Fatal(err, put())
+		}
+		if _, err := v.Compact(CompactOptions{AsOf: clock.Now()}); (err != nil) != during {
+			t.Errorf("during: %v; the next vacuum: %v", during, err)
+		}
+		wantData(t, v, 2, []byte("alive"))
+		clock.advance(2 * year)
+		if _, err := v.Compact(CompactOptions{AsOf: clock.Now()}); err != nil || v.Origin().AsOf != ahead.AsOf.UnixNano() {
+			t.Errorf("during: %v; two years later: %v, %+v", during, err, v.Origin())
+		}
+		closeStore(t, s)
 	}
 }

@@ -42,7 +42,7 @@ func (v *Volume) CountExpired(pace Pace) error {
 	// The data of a large blob is skipped, which costs about as much as reading seekBytes.
 	const seekBytes, pacedBytes = 256 << 10, 1 << 20
 	v.firstExpiry.Store(0) // first, so that an append during the count is not forgotten
-	c, now := v.content.Load(), v.cfg.Now()
+	c, now := v.content.Load(), v.cfg.Cutoff()
 	var expired uint64
 	var unpaced int
 	var stopped error

@@ -91,7 +91,8 @@ func (l *Log) Publish(to int64) {
 	if n == 0 {
 		return
 	}
-	v.stats.modifiedAtUnix.Store(v.cfg.Now().Unix())
+	// A volume expires as a whole by this time. So it never falls, and is never before the time of a record, whichever clock has stamped that.
+	v.stats.modifiedAtUnix.Store(max(v.stats.modifiedAtUnix.Load(), v.cfg.Now().Unix(), int64(l.lastNs/1e9)))
 	full := v.readOnly.load()&CauseFull != 0
 	v.setLength(entries[n-1].end)
 	if !full { // else it is not this that has filled it
@@ -206,13 +207,24 @@ func (l *Log) write() error {
 	return flush(l.buf)
 }
 
+// timeOf returns the time of a batch, in Unix nanoseconds. Origin.AsOf never falls, so a clock that was ahead may have left it in the future.
+// A time to live then counts from there: otherwise each compaction would take the new blob for expired.
+func (l *Log) timeOf(batch []*Change) int64 {
+	now, asOf := max(l.v.cfg.Now().UnixNano(), 0), l.v.Origin().AsOf
+	expires := func(c *Change) bool { return !c.Delete && (!c.Needle.TTL.IsZero() || !l.v.superblock.TTL.IsZero()) }
+	if asOf > now && slices.ContainsFunc(batch, expires) {
+		return asOf
+	}
+	return now
+}
+
 // accept gives those changes of a batch that are possible their place and time. It returns where the file will end.
 //
 // The timestamps of a batch are the time of the append with its low 12 bits replaced by the record's number in it (see
 // record.BatchNumber). No two batches share the upper bits. So the log tells recovery which records were written together.
 func (l *Log) accept(batch []*Change, noPuts error) (end int64) {
 	end = l.end
-	ns := max(uint64(l.v.cfg.Now().UnixNano())&^record.BatchMask, l.lastNs&^record.BatchMask+record.BatchMask+1)
+	ns := max(uint64(l.timeOf(batch))&^record.BatchMask, l.lastNs&^record.BatchMask+record.BatchMask+1)
 	skipped := l.v.Origin().Skipped
 	clear(l.inBatch)
 	for _, c := range batch {

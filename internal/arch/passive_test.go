@@ -28,7 +28,7 @@ func checkPassive(tr *tree, pkg string) (broken []string) {
 }
 
 // checkCallbacks finds how a package could call what it does not import: a field that keeps a function, or an interface of its own.
-// The clock is the one exception. A function that is an argument does not outlive its call.
+// The two readings of the clock are the exception. A function that is an argument does not outlive its call.
 func checkCallbacks(tr *tree, pkg string) (broken []string) {
 	types := map[string]ast.Expr{}
 	var fields []*ast.Field
@@ -50,7 +50,7 @@ func checkCallbacks(tr *tree, pkg string) (broken []string) {
 			}
 			switch n.(type) {
 			case *ast.FuncType, *ast.InterfaceType:
-				if len(field.Names) != 1 || field.Names[0].Name != "Now" {
+				if len(field.Names) != 1 || field.Names[0].Name != "Now" && field.Names[0].Name != "Cutoff" {
 					broken = append(broken, fmt.Sprintf("%s: %s calls nothing above it", tr.fset.Position(field.Pos()), pkg))
 				}
 			}

@@ -33,7 +33,7 @@ func List(v *storage.Volume, each func(Record) error, lost func(storage.Damage) 
 		size, _ := v.SizeOf(r.Key)
 		live = live && offset == r.Offset && size == r.Size
 		return each(Record{Needle: s.Needle, Offset: r.Offset, Length: r.Length, DataSize: s.DataSize,
-			Deleted: !live || v.ExpiredAt(&s.Needle, v.Config().Now()), Tombstone: r.Size == 0 && !live})
+			Deleted: !live || v.ExpiredAt(&s.Needle, v.Config().Cutoff()), Tombstone: r.Size == 0 && !live})
 	}}
 	return w.Walk(log.Super.Length())
 }

@@ -77,7 +77,7 @@ func (o *Volume) Compact(reached func(copied, most int64) error) (upkeep.Compact
 		return upkeep.Compacted{}, err
 	}
 	copied, most := int64(0), v.SizeBytes()
-	done, err := upkeep.Alone(v).Compact(upkeep.CompactOptions{AsOf: v.Config().Now(), Pace: func(n int) error {
+	done, err := upkeep.Alone(v).Compact(upkeep.CompactOptions{AsOf: v.Config().Cutoff(), Pace: func(n int) error {
 		copied += int64(n)
 		return reached(min(copied, most), most)
 	}})

@@ -102,6 +102,9 @@ type compaction struct {
 	trail   *erasure.Trail       // of to, below the floor; nil if the log was not read
 	records uint64               // see sumRecords
 	noRoom  *storage.NoRoomError // nil if the copy fits without holes
+	// present is set if a new compaction inherits an AsOf in the future. The compaction fails rather than drop what is alive at present.
+	// A compaction that follows another one never judges, because all copies must get the same bytes.
+	present time.Time
 	done    Compacted
 }
 
@@ -155,6 +158,9 @@ func (x *compaction) target(committed int64) (storage.Origin, error) {
 		o := storage.Origin{Revision: old.Revision + 1, Floor: committed, AsOf: old.AsOf}
 		if asOf := x.options.AsOf; !asOf.IsZero() {
 			o.AsOf = max(old.AsOf, asOf.UnixNano())
+		}
+		if now := x.v.Config().Cutoff(); old.AsOf > now.UnixNano() && o.AsOf == old.AsOf {
+			x.present = now
 		}
 		return o, nil
 	case f.Floor < old.Floor || f.Floor == old.Floor && f.Revision == old.Revision:

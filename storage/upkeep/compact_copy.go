@@ -79,6 +79,10 @@ func (x *compaction) copyLive() error {
 			return x.damaged(e.At(), err)
 		}
 		if x.hasExpired(scanner, r) {
+			if !x.present.IsZero() && !x.v.ExpiredAt(&scanner.Needle, x.present) {
+				return fmt.Errorf("an earlier vacuum ran while the clock showed %s, so this vacuum would drop blobs that are still alive: "+
+					"it works again when these have expired or are deleted", time.Unix(0, x.origin.AsOf).UTC().Format(time.DateTime))
+			}
 			continue
 		}
 		x.origin.Skipped -= r.Length

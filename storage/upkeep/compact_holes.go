@@ -25,6 +25,9 @@ func (x *compaction) checkHoles() error {
 	if err == nil && lacking > 0 {
 		return x.noRoom
 	}
+	if err == nil && !x.present.IsZero() {
+		err = x.copyLive() // it writes nothing yet, and finds the blobs that would stop the copy
+	}
 	return err
 }
 

@@ -35,7 +35,7 @@ type ScrubOptions struct {
 // Volume.Status from then on. Errors are those of Pace, ErrCompacted when the log is replaced meanwhile, or ErrClosed. A read of
 // the log that fails is damage.
 func (k *Keeper) Scrub(o ScrubOptions) (entries int, err error) {
-	s := &scrub{Keeper: k, ScrubOptions: o, now: k.v.Config().Now(), stop: func() {}}
+	s := &scrub{Keeper: k, ScrubOptions: o, now: k.v.Config().Cutoff(), stop: func() {}}
 	defer func() { s.stop() }()
 	if s.from, err = k.Snapshot(); err == nil {
 		err = s.run()
