@@ -15,6 +15,9 @@ import (
 // A lease lapses by the deletion of its row, not by a clock. So a wrong clock can make a backup fail, but can't make it incomplete.
 const holdPrefix = "\x00backup"
 
+// longestLease is far more than a backup asks for. A later end comes from a clock that was ahead, and would hold all deletions back for years.
+const longestLease = 24 * time.Hour
+
 func (s *Store) changeLease(ctx context.Context, r raw.Request) error {
 	if err := checkKey("lease", r.Name); err != nil {
 		return err
@@ -40,7 +43,7 @@ func (s *Store) changeLease(ctx context.Context, r raw.Request) error {
 // leases returns the first pending deletion that a lease holds back, or 0, and the keys of the leases whose time is over.
 func (r reader) leases() (first int64, over []string) {
 	for key, value := range r.within(kv.Settings, holdPrefix, "") {
-		if kv.Counter(value, 1) < time.Now().UnixNano() {
+		if left := time.Until(time.Unix(0, kv.Counter(value, 1))); left < 0 || left > longestLease {
 			over = append(over, key)
 		} else if own := kv.Counter(value, 0); first == 0 || own < first {
 			first = own

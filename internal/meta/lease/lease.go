@@ -44,7 +44,8 @@ type Lease struct {
 func Claim(cfg Config, row Row) *Lease {
 	l := &Lease{cfg: cfg, version: row.Version}
 	if row.Holder != cfg.Owner {
-		if row.Holder != "" && cfg.Now().Before(row.Until) {
+		// An end far beyond one term comes from a clock that was ahead, and must not stop the job for years.
+		if left := row.Until.Sub(cfg.Now()); row.Holder != "" && left > 0 && left < cfg.Term+time.Hour {
 			return nil
 		}
 		row.Until = time.Time{}

@@ -61,7 +61,7 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	j := &job{Options: &opts, cluster: c, repo: to}
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
 		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
-		result.Thinned, err = to.Thin(ctx, opts.Keep)
+		result.Thinned, err = to.Thin(ctx, opts.Keep, time.Now())
 		if len(opts.Keep) == 0 && errors.Is(err, target.ErrRefused) { // a key that only adds leaves some drafts, and that is all
 			err = nil
 		} else if err != nil {

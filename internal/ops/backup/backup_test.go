@@ -4,11 +4,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"weed/client"
@@ -61,15 +65,16 @@ func TestAnUnreadablePoint(t *testing.T) {
 	}
 	junk := fmt.Sprint("points/20261227T235959Z-aaaaaaaaaaaa.point-", time.Now().Add(time.Hour).UnixMilli())
 	check(t, r.Target.Put(ctx, junk, []byte("evil")))
+	good := result.Point.Time
+	if _, err := r.Find(ctx, time.Time{}); !errors.Is(err, repo.ErrDamaged) || !strings.HasSuffix(err.Error(), "-at="+good.Format(repo.TimeLayout)) {
+		t.Errorf("the default restore: %v", err)
+	}
 
 	result, err = c.Backup(ctx, r, Options{})
 	if check(t, err); !strings.Contains(result.Unreadable, junk) || outcomeOf(&result, nil).Warning != result.Unreadable || reported.Load().Failure != result.Unreadable {
 		t.Errorf("the run warns %q, and reports %+v", result.Unreadable, reported.Load())
 	}
-	good := result.Point.Time
-	if _, err := r.Find(ctx, time.Time{}); !errors.Is(err, repo.ErrDamaged) || !strings.HasSuffix(err.Error(), "-at="+good.Format(repo.TimeLayout)) {
-		t.Errorf("the default restore: %v", err)
-	}
+	good = result.Point.Time
 	if p, err := r.Find(ctx, good); err != nil || !p.Time.Equal(good) {
 		t.Errorf("the restore with -at: %+v, %v", p, err)
 	}
@@ -80,5 +85,56 @@ func TestAnUnreadablePoint(t *testing.T) {
 	check(t, err)
 	if last := (&Schedule{Repo: r, Every: 24 * time.Hour}).lastGood(ctx, points); !last.Equal(good) {
 		t.Errorf("the schedule counts from %v, want %v", last, good)
+	}
+}
+
+func TestOneBackupRanAhead(t *testing.T) {
+	dir := t.TempDir()
+	ctx, r, ahead := t.Context(), &repo.Repo{Target: target.Dir(dir)}, time.Now().AddDate(10, 0, 0)
+	c, reported := emptyCluster(t)
+	first, err := c.Backup(ctx, r, Options{})
+	check(t, err)
+	// The wrong clock leaves a point, and the draft of a run whose process id is in use again.
+	for _, publishes := range []bool{true, false} {
+		run, err := r.Begin(ctx, first.Point.Masters.Cluster, false)
+		check(t, err)
+		if run.Draft.Time = ahead; publishes {
+			check(t, run.Publish(ctx))
+		}
+		check(t, os.Chtimes(filepath.Join(dir, run.DraftName()), ahead, ahead.Add(time.Minute)))
+	}
+	if _, err := r.Find(ctx, time.Time{}); err == nil || !strings.Contains(err.Error(), "-at="+first.Point.Time.Format(repo.TimeLayout)) {
+		t.Errorf("a restore while the order is not known: %v", err)
+	}
+
+	s := &Schedule{Cluster: c, Repo: r, Every: time.Nanosecond, Options: Options{Keep: repo.Keep{"": 1}}, Log: slog.New(slog.DiscardHandler)}
+	if wait := max(s.step(ctx), s.restAfter(ahead)); wait > s.Every {
+		t.Errorf("the schedule waits for %v", wait)
+	}
+	latest, err := r.Find(ctx, time.Time{})
+	if check(t, err); latest.Time.After(time.Now()) || reported.Load().Time != latest.Time.Unix() {
+		t.Errorf("a restore takes the point of %v, and the masters hear %+v", latest.Time, reported.Load())
+	}
+	if p, err := r.Find(ctx, ahead); err != nil || p.Time.UnixMilli() != ahead.UnixMilli() {
+		t.Errorf("the misdated point by its time: %+v, %v", p, err)
+	}
+	if files, _ := os.ReadDir(filepath.Join(dir, "points")); len(files) != 2 {
+		t.Errorf("the target has %v, want the misdated point and the latest point", files)
+	}
+}
+
+func TestABackupOf1970IsTheLatest(t *testing.T) {
+	r := &repo.Repo{Target: target.Dir(t.TempDir())}
+	c, _ := emptyCluster(t)
+	first, err := c.Backup(t.Context(), r, Options{})
+	check(t, err)
+	synctest.Test(t, func(t *testing.T) { // its clock shows the year 2000
+		run, err := r.Begin(t.Context(), first.Point.Masters.Cluster, false)
+		check(t, err)
+		run.Draft.Time = time.Unix(100, 0)
+		check(t, run.Publish(t.Context()))
+	})
+	if p, err := r.Find(t.Context(), time.Time{}); err != nil || p.Time.Unix() != 100 {
+		t.Errorf("a restore takes %+v, %v", p, err)
 	}
 }

@@ -120,4 +120,8 @@ func TestLease(t *testing.T) {
 	if _, err := do(raw.RenewLease, time.Hour); !errors.Is(err, store.ErrConflict) {
 		t.Errorf("a lapsed lease is renewed: %v", err)
 	}
+	_, err = do(raw.TakeLease, 10*365*24*time.Hour)
+	if held, failure := do(raw.AskHeld, 0); held != "" || errors.Join(err, failure) != nil {
+		t.Errorf("held from %q by a clock that was ahead: %v, %v", held, err, failure)
+	}
 }

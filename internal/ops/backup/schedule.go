@@ -46,13 +46,14 @@ func (s *Schedule) Run(ctx context.Context) {
 			s.Runs.end(wire.BackupRun{Failure: "the leading master has changed: try again"})
 		}
 		if now := time.Now(); leading && (now.After(next) || now.After(ready) && s.Runs.isStarted()) {
-			next = s.step(ctx)
+			wait := s.step(ctx)
+			next = time.Now().Add(wait) // on the monotonic clock
 		}
 	}
 }
 
-// step runs a backup if one is due or was asked for, and returns when to look again.
-func (s *Schedule) step(ctx context.Context) time.Time {
+// step runs a backup if one is due or was asked for, and returns how long to wait.
+func (s *Schedule) step(ctx context.Context) time.Duration {
 	status, soon := wire.BackupStatus{IntervalSeconds: int64((s.Every + time.Second - 1) / time.Second)}, min(s.Every, retryAfter)
 	points, err := s.Repo.Points(ctx)
 	running := false
@@ -64,7 +65,7 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 		s.Cluster.report(ctx, status)
 		s.Runs.end(wire.BackupRun{Failure: status.Failure})
 		s.Log.Error("the backup has failed", "error", err)
-		return time.Now().Add(soon)
+		return soon
 	}
 	last := s.lastGood(ctx, points)
 	if !last.IsZero() {
@@ -73,10 +74,10 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 	s.Cluster.report(ctx, status)
 	switch {
 	case time.Since(last) < s.Every && !s.Runs.isStarted():
-		return last.Add(s.Every)
+		return s.restAfter(last)
 	case running: // the previous leader, or an operator
 		s.Runs.end(wire.BackupRun{Failure: "another backup is writing to the target, from weed backup or from the previous leader: try again when it has ended"})
-		return time.Now().Add(min(soon, startDelay))
+		return min(soon, startDelay)
 	}
 	s.Runs.Start()
 	result, err := s.Cluster.Backup(ctx, s.Repo, s.Options)
@@ -95,19 +96,24 @@ func (s *Schedule) step(ctx context.Context) time.Time {
 		s.Log.Warn(s.warned)
 	}
 	if result.Point == nil {
-		return time.Now().Add(soon)
+		return soon
 	}
 	s.Log.Info("a backup was saved", "to", s.Repo.Target.String(), "time", result.Point.Time, "bytes", result.Point.Bytes(), "added", result.Point.Added)
 	if result.First && len(result.Point.Secrets) > 0 {
 		s.Log.Warn("the cluster's secret is not in the backup, and a restore needs it: keep a copy elsewhere", "secret", result.Point.Secrets[0])
 	}
-	return result.Point.Time.Add(s.Every)
+	return s.restAfter(result.Point.Time)
+}
+
+// restAfter returns what is left of the interval that began with a point. That is never more than one interval, whatever the clock did.
+func (s *Schedule) restAfter(point time.Time) time.Duration {
+	return s.Every - max(time.Since(point), 0)
 }
 
 // lastGood returns the time from which the interval counts, or zero. Neither a wrong clock nor a damaged point may postpone backups.
 func (s *Schedule) lastGood(ctx context.Context, points []repo.Entry) time.Time {
 	for _, e := range slices.Backward(points) {
-		if !e.Time.Before(time.Now().Add(s.Every)) {
+		if !e.Time.Before(time.Now().Add(min(s.Every, time.Hour))) {
 			continue
 		}
 		if _, err := s.Repo.Load(ctx, e); !errors.Is(err, repo.ErrDamaged) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"sync"
+	"time"
 
 	"weed/internal/wire"
 )
@@ -43,6 +44,9 @@ func (b *Backups) Note(report wire.BackupStatus) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := b.load()
+	if report.Time != 0 && s.Time > time.Now().Unix() { // a point from a clock that was ahead must not hide all later points
+		s.Time = 0
+	}
 	*s = wire.BackupStatus{Time: max(s.Time, report.Time), IntervalSeconds: cmp.Or(report.IntervalSeconds, s.IntervalSeconds, defaultBackupSeconds),
 		Failure: report.Failure}
 	text, err := json.Marshal(s)

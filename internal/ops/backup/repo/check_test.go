@@ -48,7 +48,7 @@ func TestADamagedFileIsNotInherited(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		addPoint(t, r, false)
-		must(r.Thin(t.Context(), Keep{"": 1}))
+		must(r.Thin(t.Context(), Keep{"": 1}, time.Now()))
 		wantIntact(t, r, 1, 2)
 		for file := range r.Target.List(t.Context(), damagedDir) {
 			t.Errorf("%s: the mark %s outlives its file", name, file.Name)

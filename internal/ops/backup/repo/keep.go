@@ -43,7 +43,7 @@ func periodOf(e *Entry, unit string) string {
 	return e.Time.Format(periodLayouts[unit])
 }
 
-// surplus returns the points that no rule keeps. points are in order of time. The last one always stays.
+// surplus returns the points that no rule keeps. points are in the order of Points. The last one always stays.
 func (k Keep) surplus(points []Entry, now time.Time) []Entry {
 	if len(k) == 0 {
 		return nil

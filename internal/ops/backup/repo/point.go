@@ -139,7 +139,7 @@ func (r *Repo) entries(ctx context.Context) (all []Entry, err error) {
 	return all, nil
 }
 
-// Points lists the points, oldest first.
+// Points lists the points in the order in which they were saved.
 func (r *Repo) Points(ctx context.Context) ([]Entry, error) {
 	all, err := r.entries(ctx)
 	return pointsOf(all), err
@@ -147,7 +147,7 @@ func (r *Repo) Points(ctx context.Context) ([]Entry, error) {
 
 func pointsOf(all []Entry) []Entry {
 	points := slices.DeleteFunc(slices.Clone(all), func(e Entry) bool { return e.IsDraft() })
-	slices.SortStableFunc(points, func(a, b Entry) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(points, byRank)
 	return points
 }
 
@@ -204,8 +204,16 @@ func (r *Repo) Find(ctx context.Context, at time.Time) (*Point, error) {
 	if len(points) == 0 {
 		return nil, fmt.Errorf("%s has no backup: check the place", r.Target)
 	}
+	if at.IsZero() {
+		p, err := r.loadLast(ctx, points)
+		if err = cmp.Or(err, checkLatest(points, time.Now())); err != nil {
+			return nil, err
+		}
+		return p, nil
+	}
+	slices.SortStableFunc(points, byTime)
 	for i, e := range slices.Backward(points) {
-		if at.IsZero() || !e.Time.After(at) {
+		if !e.Time.After(at) {
 			return r.loadLast(ctx, points[:i+1])
 		}
 	}

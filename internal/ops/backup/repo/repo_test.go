@@ -190,11 +190,12 @@ func TestThinningSparesARun(t *testing.T) {
 	slow := must(r.Begin(t.Context(), cluster, false))
 	check(t, errors.Join(grow(t.Context(), slow, false), slow.Flush()))
 	addPoint(t, r, true)
-	if done := must(r.Thin(t.Context(), last)); done.Points != 1 {
+	if done := must(r.Thin(t.Context(), last, time.Now())); done.Points != 1 {
 		t.Errorf("%+v", done)
 	}
+	slow.Draft.Time = time.Now()
 	check(t, slow.Publish(t.Context()))
-	must(r.Thin(t.Context(), last))
+	must(r.Thin(t.Context(), last, time.Now()))
 	wantIntact(t, r, 1, 3)
 }
 
@@ -205,7 +206,7 @@ func TestARunThatSeemedDeadPublishesNothing(t *testing.T) {
 	check(t, errors.Join(grow(t.Context(), slow, false), slow.Flush()))
 	check(t, os.Chtimes(filepath.Join(dir, slow.last), time.Time{}, time.Now().Add(-time.Hour)))
 	addPoint(t, r, true)
-	must(r.Thin(t.Context(), nil))
+	must(r.Thin(t.Context(), nil, time.Now()))
 	if err := slow.Publish(t.Context()); !errors.Is(err, errOvertaken) {
 		t.Errorf("published: %v", err)
 	}
@@ -218,7 +219,7 @@ func TestTheNextRunGoesOn(t *testing.T) {
 	check(t, errors.Join(grow(t.Context(), broken, false), broken.Save(t.Context()), grow(t.Context(), broken, true)))
 	broken.Abort(t.Context())
 	addPoint(t, r, false)
-	must(r.Thin(t.Context(), nil))
+	must(r.Thin(t.Context(), nil, time.Now()))
 	wantIntact(t, r, 1, 3) // the saved segment, the new one, and the index
 	if all := must(r.entries(t.Context())); len(all) != 1 {
 		t.Errorf("%+v", all)
@@ -234,7 +235,7 @@ func TestAMissingFileIsNotInherited(t *testing.T) {
 		addPoint(t, r, false)
 		check(t, r.Target.Remove(t.Context(), Ref{must(r.Points(t.Context()))[0].Run, number}.name()))
 		addPoint(t, r, false)
-		must(r.Thin(t.Context(), Keep{"": 1}))
+		must(r.Thin(t.Context(), Keep{"": 1}, time.Now()))
 		wantIntact(t, r, 1, 2)
 	}
 }
@@ -258,7 +259,7 @@ func TestAFirstDraftIsNotReliedOn(t *testing.T) {
 
 	check(t, r.Target.Remove(ctx, late.Draft.Volumes[0].Log.Index.name()))
 	addPoint(t, r, true)
-	must(r.Thin(ctx, Keep{"": 1}))
+	must(r.Thin(ctx, Keep{"": 1}, time.Now()))
 	wantIntact(t, r, 1, 2)
 }
 
@@ -271,12 +272,12 @@ func TestLockedFilesAreLeftForLater(t *testing.T) {
 	r := &Repo{Target: lockedTarget{dir}}
 	addPoint(t, r, true)
 	addPoint(t, r, true)
-	if done := must(r.Thin(t.Context(), Keep{"": 1})); done != (Thinned{Locked: 1}) {
+	if done := must(r.Thin(t.Context(), Keep{"": 1}, time.Now())); done != (Thinned{Locked: 1}) {
 		t.Errorf("%+v", done)
 	}
 	wantIntact(t, r, 2, 4)
 	r.Target = dir
-	must(r.Thin(t.Context(), Keep{"": 1}))
+	must(r.Thin(t.Context(), Keep{"": 1}, time.Now()))
 	wantIntact(t, r, 1, 2)
 }
 
@@ -294,7 +295,7 @@ func TestRunsAtOnce(t *testing.T) {
 				if errors.Is(err, errOvertaken) { // its point was thinned at once
 					continue
 				}
-				_, thinErr := r.Thin(t.Context(), Keep{"": 2})
+				_, thinErr := r.Thin(t.Context(), Keep{"": 2}, time.Now())
 				verifyErr := r.Verify(t.Context(), func(int64) error { return nil }, func(_ Entry, damage error) { err = errors.Join(err, damage) })
 				if err := errors.Join(err, thinErr, verifyErr); err != nil {
 					t.Error(err)

@@ -51,14 +51,18 @@ type Run struct {
 // Begin starts a run for a cluster. Its draft has the volumes and names of the latest point or draft, unless fresh is set.
 func (r *Repo) Begin(ctx context.Context, cluster string, fresh bool) (*Run, error) {
 	for {
-		parent, inherited, err := r.latest(ctx)
+		all, err := r.entries(ctx)
+		if err != nil {
+			return nil, err
+		}
+		parent, inherited, err := r.latest(ctx, all)
 		if err != nil {
 			return nil, err
 		}
 		if err := r.checkCluster(inherited, cluster); err != nil {
 			return nil, err
 		}
-		run := r.newRun()
+		run := r.newRun(all)
 		if run.Draft.Masters.Cluster = cluster; !fresh {
 			run.Draft.Volumes, run.Draft.Stores, run.Draft.Checked = inherited.Volumes, inherited.Stores, inherited.Checked
 		}
@@ -80,12 +84,12 @@ func (r *Repo) Begin(ctx context.Context, cluster string, fresh bool) (*Run, err
 	}
 }
 
-func (r *Repo) newRun() *Run {
+func (r *Repo) newRun(earlier []Entry) *Run {
 	var random [6]byte
 	_, _ = rand.Read(random[:]) // never fails
 	host, _ := os.Hostname()    // without it, others learn later that this run has died
 	now := time.Now()
-	run := &Run{ID: fmt.Sprintf("%s-%x", now.UTC().Format("20060102T150405Z"), random), Draft: Point{Owner: &Owner{host, os.Getpid()}},
+	run := &Run{ID: fmt.Sprintf("%s-%x", nextRunTime(earlier, now).UTC().Format(runTimeLayout), random), Draft: Point{Owner: &Owner{host, os.Getpid()}},
 		repo: r, began: now, buffers: make(chan []byte, uploadsAtOnce)}
 	for range uploadsAtOnce {
 		run.buffers <- nil
@@ -95,12 +99,8 @@ func (r *Repo) newRun() *Run {
 
 // latest returns the point or confirmed draft that was written last and is not damaged. If there is none, the name is "", and the result
 // at most names a cluster.
-func (r *Repo) latest(ctx context.Context) (name string, _ *Point, _ error) {
-	all, err := r.entries(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	slices.SortFunc(all, func(a, b Entry) int { return cmp.Or(b.modified.Compare(a.modified), b.Time.Compare(a.Time)) })
+func (r *Repo) latest(ctx context.Context, all []Entry) (name string, _ *Point, _ error) {
+	slices.SortFunc(all, func(a, b Entry) int { return byWriting(b, a) })
 	empty := &Point{}
 	for _, e := range all {
 		switch p, err := r.Load(ctx, e); {

@@ -27,20 +27,21 @@ type Thinned struct {
 }
 
 // Thin removes the points that keep does not name, the drafts of dead runs, and then the files that nothing needs. It may run beside
-// backups and other calls.
-func (r *Repo) Thin(ctx context.Context, keep Keep) (done Thinned, err error) {
+// backups and other calls. Points that are dated after now stay, and do not count.
+func (r *Repo) Thin(ctx context.Context, keep Keep, now time.Time) (done Thinned, err error) {
 	all, err := r.entries(ctx)
 	points := pointsOf(all)
 	if err != nil || len(points) == 0 {
 		return done, err
 	}
 	// This is the target's time, so the clocks of the runs do not matter.
-	latest := slices.MaxFunc(points, func(a, b Entry) int { return a.modified.Compare(b.modified) }).modified
-	surplus, sweep := keep.surplus(points, time.Now()), len(keep) > 0
+	latest := slices.MaxFunc(points, byWriting).modified
+	surplus, sweep := keep.surplus(points, now), len(keep) > 0
 	for _, e := range all {
-		files := e.earlier
+		// A draft that is far ahead of the latest point is from a wrong clock.
+		files, superseded := e.earlier, !e.modified.After(latest) || e.modified.Sub(latest) > 24*time.Hour
 		switch {
-		case slices.ContainsFunc(surplus, func(s Entry) bool { return s.Run == e.Run }), e.IsDraft() && !e.modified.After(latest) && r.hasEnded(ctx, e, latest):
+		case slices.ContainsFunc(surplus, func(s Entry) bool { return s.Run == e.Run }), e.IsDraft() && superseded && r.hasEnded(ctx, e, latest):
 			files, sweep = append(files, e.name), true
 		case e.IsDraft() || latest.Sub(e.modified) < staleAfter: // the run may still look for its previous draft
 			continue
@@ -68,7 +69,7 @@ func (r *Repo) hasEnded(ctx context.Context, draft Entry, now time.Time) bool {
 	if err != nil {
 		return errors.Is(err, ErrDamaged)
 	}
-	if p.Owner == nil || now.Sub(draft.modified) >= staleAfter {
+	if p.Owner == nil || now.Sub(draft.modified).Abs() >= staleAfter {
 		return true
 	}
 	host, _ := os.Hostname() // "" matches no host
