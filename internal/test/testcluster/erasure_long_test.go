@@ -54,3 +54,5 @@ func TestErasureBesideARelease(t *testing.T) {
 
 // 0.4.0 does not know compactions in place, and follows them by copying its log.
 func TestEncodingBesideRelease040(t *testing.T) { encodeBeside(t, "0.4.0") }
+
+func TestEncodingBesideRelease050(t *testing.T) { encodeBeside(t, "0.5.0") }

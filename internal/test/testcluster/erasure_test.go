@@ -303,7 +303,7 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 func TestEncodingBesideTheLastRelease(t *testing.T) { encodeBeside(t, releases.Last) }
 
 // encodeBeside has the master of a release encode a volume whose servers are partly of that release. Then the master is upgraded. It
-// rebuilds shards and decodes the volume, and postpones the next encoding.
+// rebuilds shards and decodes the volume, and encodes it again. Beside 0.5.0 or an older release, that encoding is postponed.
 func encodeBeside(t *testing.T, release string) {
 	t.Parallel()
 	program := releases.Program(t, release)
@@ -352,6 +352,11 @@ func encodeBeside(t *testing.T, release string) {
 	})
 	f.wantAll()
 	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
+	if release != "0.4.0" && release != "0.5.0" {
+		waitCoded(t, c.Volumes, f.volume, 2, 2)
+		f.wantAll()
+		return
+	}
 	testcluster.WaitFor(t, "the encoding waits for the upgrade", func() error {
 		if status := testcluster.Do(http.MethodGet, master.URL("/vol/erasure"), ""); !strings.Contains(string(status.Body), "runs 0.5.0 or older") {
 			return status.Err()

@@ -13,6 +13,10 @@ import (
 // release030 is the last release that knows only the first format of the metadata.
 const release030 = "0.3.0"
 
+func TestUpgradeFromRelease050(t *testing.T) { upgradeFrom(t, "0.5.0", 2) }
+
+func TestRelease050OpensANewStore(t *testing.T) { opensANewStore(t, "0.5.0") }
+
 func TestUpgradeFromRelease040(t *testing.T) { upgradeFrom(t, "0.4.0", 1) }
 
 func TestRelease040OpensANewStore(t *testing.T) { opensANewStore(t, "0.4.0") }
