@@ -37,6 +37,7 @@ type pass struct {
 const (
 	checkPass = iota
 	scrubPass
+	suspicionPass
 	passes
 )
 

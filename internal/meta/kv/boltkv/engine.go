@@ -39,12 +39,13 @@ type Engine struct {
 	raised          atomic.Bool  // see Raised
 	writes          logWrites
 	scrubber        scrubber
+	suspicion       suspicion
 
 	life    context.Context // ended by Close
 	end     context.CancelFunc
 	once    sync.Once
 	group   sync.WaitGroup
-	upkeep  sync.WaitGroup // the scrub and the shrinking, which may wait for readers
+	upkeep  sync.WaitGroup // the checks and the shrinking, which may wait for readers
 	closing error
 
 	// Only the committer changes the state, and it holds mu meanwhile.
@@ -127,6 +128,7 @@ func openWith(dir string, cfg config) (*Engine, error) {
 		reserve: reserve.New(cfg.disk, filepath.Join(dir, reserveName), cfg.reserveBytes)}
 	e.use(db)
 	e.scrubber = scrubber{cfg: &e.cfg, dir: dir, file: e.file}
+	e.suspicion = suspicion{cfg: &e.cfg, file: e.file, raised: make(chan error, 1)}
 	if err := e.recover(); err != nil {
 		return nil, withAdvice(errors.Join(err, e.db.Close()))
 	}
@@ -138,6 +140,7 @@ func openWith(dir string, cfg config) (*Engine, error) {
 	}
 	e.lookAtSpace()
 	e.group.Go(e.commit)
+	e.upkeep.Go(func() { e.suspicion.run(e.life) })
 	if cfg.scrubEvery > 0 {
 		e.upkeep.Go(func() { e.scrubber.run(e.life) })
 	}

@@ -153,12 +153,23 @@ func errorIn(p *atomic.Pointer[error]) error {
 // guard runs do, which reads the file's mapping or parses its values. Damage makes such code panic or fault.
 func (f *file) guard(do func() error) (err error) {
 	if reason := badsector.Guard(func() { err = do() }); reason != nil {
-		if _, isFault := reason.(interface{ Addr() uintptr }); isFault {
-			f.mayFault.Store(true)
-		}
-		return f.damaged(fmt.Sprintf("a page or a row can't be read (%v)", reason))
+		return f.unreadable(reason)
 	}
 	return err
+}
+
+// unreadable records the reason of a panic as damage.
+func (f *file) unreadable(reason any) error {
+	if isFault(reason) {
+		f.mayFault.Store(true)
+	}
+	return f.damaged(fmt.Sprintf("a page or a row can't be read (%v)", reason))
+}
+
+// isFault reports whether the reason of a panic is a page of the mapping that can't be read.
+func isFault(reason any) bool {
+	_, hasAddress := reason.(interface{ Addr() uintptr })
+	return hasAddress
 }
 
 func (f *file) checkMetaPages() error {

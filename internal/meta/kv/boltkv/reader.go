@@ -46,7 +46,7 @@ func (e *Engine) view(ctx context.Context, read func(kv.Reader) error) (kv.Point
 	}
 	defer now.db.giveBack(snap)
 	r := &reader{layers: [3]*generation{now.active, now.frozen}, position: now.Position, floors: now.floors, snap: snap}
-	err = now.db.guard(func() error { return read(r) })
+	err = e.suspicion.guard(snap, func() error { return read(r) })
 	return now.Point, now.db.note(cmp.Or(r.err, err))
 }
 

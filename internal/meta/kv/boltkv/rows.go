@@ -82,7 +82,7 @@ func (s *snapshot) put(c *rowCursor) { s.spare[c.table] = c }
 // get returns a value, or nil if the file is proven not to have the key.
 func (s *snapshot) get(t kv.Table, key string) (value []byte, err error) {
 	c := s.take(t)
-	if c.seek(key); string(c.key) == key {
+	if c.seek(key); c.key != nil && string(c.key) == key { // the end of a table is not the empty key
 		value = c.value()
 	}
 	if err = c.err; err == nil {

@@ -144,12 +144,27 @@ func (p *treePage) element(i int) (start, keyBytes, valueBytes uint64) {
 
 func (p *treePage) key(i int) []byte {
 	start, n, _ := p.element(i)
-	return p.data[start : start+n]
+	return p.part(start, n)
 }
 
 func (p *treePage) value(i int) []byte {
 	start, keyBytes, n := p.element(i)
-	return p.data[start+keyBytes:][:n:n]
+	return p.part(start+keyBytes, n)
+}
+
+// An overrun is the panic for an element that points beyond the page with this id. Only damage causes it. It is no error value, because
+// every comparison of a search would have to check that value.
+type overrun uint64
+
+func (o overrun) String() string {
+	return fmt.Sprintf("an element of page %d ends beyond that page", uint64(o))
+}
+
+func (p *treePage) part(start, n uint64) []byte {
+	if start+n > uint64(len(p.data)) {
+		panic(overrun(p.id))
+	}
+	return p.data[start : start+n : start+n]
 }
 
 func (p *treePage) child(i int) uint64 { return native.Uint64(p.data[pageHeadBytes+i*elementBytes+8:]) }
