@@ -38,7 +38,7 @@ type batch struct {
 }
 
 // ForMany returns the identity for one request that asks about many keys or buckets. Its questions share one budget, and each
-// condition is evaluated once. So their facts must be the same, except for those that isShared names.
+// condition on the client is evaluated once. So the facts that isShared names must be the same in all questions.
 func (i *Identity) ForMany() *Identity {
 	one := *i
 	one.batch = &batch{left: stepsPerBatch, holds: map[*condition]bool{}}
@@ -62,8 +62,6 @@ func (b *batch) lend(q *question, work func()) {
 	b.left += max(q.left, 0)
 }
 
-// isShared reports whether all questions of a batch have the same value for a condition key.
-func isShared(key string) bool {
-	return key != "s3:versionid" && key != "s3:if-match" && key != "s3:objectcreationoperation" &&
-		!strings.HasPrefix(key, ExistingTagKey) && !IsRequestTagKey(key)
-}
+// isShared reports whether all questions of a batch have the same value for a condition key. The keys of S3 describe an operation, and one
+// request asks about several operations: a listing has a prefix, but the read of a listed object has none.
+func isShared(key string) bool { return !strings.HasPrefix(key, "s3:") && !IsRequestTagKey(key) }

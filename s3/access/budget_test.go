@@ -108,6 +108,16 @@ func TestBatchEvaluatesSharedConditionsOnce(t *testing.T) {
 	}
 }
 
+func TestBatchSharesNoFactOfAnOperation(t *testing.T) {
+	p := policy(t, `{"Effect": "Allow", `+anyone+`"Action": "s3:*", "Resource": "*", "Condition": {"StringLike": {"s3:prefix": "a*"}}}`)
+	who := userNamed("al").ForMany()
+	for _, facts := range []typed{{"s3:prefix": "a"}, {}} {
+		if d := Decide(who.For(facts), p.For(facts), request.DeleteObject, History, "photos", "k"); d.Allowed != (len(facts) > 0) {
+			t.Errorf("%v: %s", facts, d.Reason())
+		}
+	}
+}
+
 func TestBatchHasOneBudget(t *testing.T) {
 	allowed := func(pattern string, patterns int, key string) (n int) {
 		who := root.Temporary(ownPolicy(t, `{"Effect": "Allow", "Action": "s3:*", "NotResource": `+repeated(`"arn:aws:s3:::*`+pattern+`*"`, patterns)+`}`)).ForMany()

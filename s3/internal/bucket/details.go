@@ -9,6 +9,7 @@ import (
 	"weed/internal/bucket/sse"
 	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
+	"weed/s3/request"
 	"weed/s3/xmlbody"
 )
 
@@ -26,9 +27,7 @@ func wantsDetails(c *call.Request, maxKeys int) (wanted bool, limit int) {
 
 // detailsOf returns what HeadObject and GetObjectTagging would show to the client. version is "" for the current object.
 func detailsOf(c *call.Request, o *objects.Object, version string) *xmlbody.Details {
-	may := func(op string) bool {
-		return c.Rights.PermitOn(c.In, &effect.Effect{Op: op, Key: o.Key, Version: version}, o) == nil
-	}
+	may := func(op request.Operation) bool { return c.Rights.MayReadListed(op, o, version) }
 	d := &xmlbody.Details{Headers: map[string]string{}}
 	if len(o.Tags) > 0 && may(effect.GetObjectTagging) {
 		d.Tags = o.Tags

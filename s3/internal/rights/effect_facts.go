@@ -88,8 +88,27 @@ func (r ofPlainRead) Fact(key string) (string, bool) {
 	switch {
 	case key == "s3:"+arg.CustomerAlgorithm:
 		return r.customerAlgorithm, r.customerAlgorithm != ""
+	case key == "s3:tlsversion", key == "s3:signatureversion": // a read by this client would have the same values
+	case key == "s3:authtype":
+		value, found := r.Facts.Fact(key)
+		return value, found && value != "POST" // no form reads
 	case strings.HasPrefix(key, "s3:") && !strings.HasPrefix(key, access.ExistingTagKey):
 		return "", false
 	}
 	return r.Facts.Fact(key)
+}
+
+// ofListed are the facts that a read of a listed object would have as a request of its own.
+type ofListed struct{ access.Facts }
+
+// Fact implements access.Facts.
+func (l ofListed) Fact(key string) (string, bool) {
+	if isOfListing(key) {
+		return "", false
+	}
+	return l.Facts.Fact(key)
+}
+
+func isOfListing(key string) bool {
+	return key == "s3:prefix" || key == "s3:delimiter" || key == "s3:max-keys"
 }

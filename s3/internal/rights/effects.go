@@ -44,6 +44,12 @@ func (j *Judge) PermitOn(in *settings.Bucket, e *effect.Effect, found *objects.O
 	return j.permit(in, e, ofSource{Facts: &j.facts, object: found}, found)
 }
 
+// MayReadListed reports whether the client could read an object of its listing with op. version is "" for the current object.
+func (j *Judge) MayReadListed(op request.Operation, o *objects.Object, version string) bool {
+	q := question{in: j.In, op: op, key: o.Key, version: version, facts: ofSource{Facts: ofListed{&j.facts}, object: o}, object: o}
+	return j.ask(&q).allowed
+}
+
 // PermitWrite is permit for a new object or version. next is the description that will be stored.
 func (j *Judge) PermitWrite(op request.Operation, next *objects.Object) error {
 	return j.permit(j.In, &effect.Effect{Op: string(op), Key: next.Key, Tags: next.Tags, Retention: next.Lock.Mode != "", Hold: next.Lock.Hold,

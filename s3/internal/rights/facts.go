@@ -148,7 +148,7 @@ func (r *requestFacts) signatureFact(key string) (value string, found bool) {
 func (r *requestFacts) actsOn(key string) bool {
 	name := strings.TrimPrefix(key, "s3:")
 	switch {
-	case name == "prefix", name == "delimiter", name == "max-keys":
+	case isOfListing(key):
 		return r.lists() || r.Op == request.ListBuckets
 	case name == "x-amz-copy-source", name == "x-amz-metadata-directive":
 		return r.Op == request.CopyObject || r.Op == request.UploadPartCopy
