@@ -30,6 +30,35 @@ func TestListingShowsOnlyWhatTheKeyMayRead(t *testing.T) {
 	}
 }
 
+func TestListingShowsWhatHeadShows(t *testing.T) {
+	g := start(t, Config{})
+	g.as(rootKey, "PUT", "/bkt/home/k", "x", "x-amz-meta-color: blue", "x-amz-tagging: kind=private").want(200, "")
+	for condition, status := range map[string]int{
+		`{"StringNotLike": {"s3:prefix": "home/*"}}`:          403,
+		`{"StringLike": {"s3:prefix": "home/*"}}`:             200,
+		`{"Null": {"s3:max-keys": "true"}}`:                   403,
+		`{"StringNotEquals": {"s3:authType": "REST-HEADER"}}`: 200,
+	} {
+		g.setPolicy(`Deny s3:* bkt/* , "Condition": ` + condition)
+		g.as(rootKey, "HEAD", "/bkt/home/k", "").want(status, "")
+		for _, kind := range []string{"versions", "list-type=2"} {
+			got := g.as(rootKey, "GET", "/bkt?"+kind+"&metadata=true&prefix=home/&max-keys=5", "").want(200, "").body
+			if shown := status == 200; strings.Contains(got, "blue") != shown || strings.Contains(got, "private") != shown {
+				t.Errorf("Deny %s: HEAD gets %d, and the listing is %s", condition, status, got)
+			}
+		}
+	}
+}
+
+func TestExtractIsRefusedOnlyInsideAnArchive(t *testing.T) {
+	g := start(t, Config{})
+	const extract = "x-minio-extract: true"
+	g.as(rootKey, "PUT", "/bkt/a.zip", "x", extract).want(200, "")
+	for target, status := range map[string]int{"/a.zip": 200, "?list-type=2&prefix=a": 200, "/a.zip/b": 501, "?list-type=2&prefix=a.zip/": 501} {
+		g.as(rootKey, "GET", "/bkt"+target, "", extract).want(status, "")
+	}
+}
+
 func TestForcedDeletion(t *testing.T) {
 	g := start(t, Config{})
 	const force = "x-minio-force-delete: true"

@@ -59,6 +59,9 @@ func (c *Call) checkExtensions() error {
 		kind |= unserved.S3List
 	default:
 	}
+	if strings.Contains(c.Key, ".zip/") || c.Key == "" && strings.Contains(c.Params.Get("prefix"), ".zip/") { // MinIO looks only into these
+		kind |= unserved.S3InArchive
+	}
 	if err := unserved.Check(kind, c.Params.Lookup, c.lookUpFamily); err != nil {
 		return s3err.NotImplemented.Because("%v", err)
 	}

@@ -29,6 +29,7 @@ const (
 	S3                              // any request to a gateway
 	S3Put                           // PutObject
 	S3List                          // ListObjects
+	S3InArchive                     // a request whose key or prefix leads into a ZIP file
 )
 
 // Parameter is a query parameter or a header that is refused.
@@ -75,7 +76,7 @@ var Parameters = []Parameter{
 	param("crop_y2", BlobGet, otherThan("0"), noCrop),
 
 	header("X-Amz-Meta-Snowball-Auto-Extract", S3Put, is("true"), "archives are not unpacked. Upload the objects one by one"),
-	header("X-Minio-Extract", S3, is("true"), "weed does not read inside ZIP files. Download the archive"),
+	header("X-Minio-Extract", S3InArchive, is("true"), "weed does not read inside ZIP files. Download the archive"),
 	header("X-Minio-Fanout-List", S3, isSet, "a form stores one object. Upload it once, and copy it"),
 	header("X-Minio-Meta-", S3, isSet, "user metadata begins with x-amz-meta-"),
 	header("X-Minio-Source-Mtime", S3, isSet, noReplication),

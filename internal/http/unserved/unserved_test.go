@@ -40,7 +40,7 @@ func TestCheck(t *testing.T) {
 		{FilerWrite, "dataOnly=true", ""},
 		{FilerWrite | FilerCopy, "dataOnly=true", "dataOnly"},
 		{BlobGet, "crop_x1=0&crop_x2=0&readDeleted=false&v=17", ""},
-		{S3, "X-Minio-Extract=true&events=a", ""},
+		{S3 | S3InArchive, "X-Minio-Extract=true&events=a", ""},
 	} {
 		err := check(row.on, row.query)
 		if refused := errors.Is(err, ErrParameter); refused != (row.refused != "") || refused && !strings.Contains(err.Error(), row.refused) {

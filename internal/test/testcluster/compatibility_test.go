@@ -202,7 +202,7 @@ func (s *foreignStore) seaweedRequests() []foreignRequest {
 }
 
 func (s *foreignStore) minioRequests() []foreignRequest {
-	s.must(s.signed("PUT", s.s3, "/bucket/a.zip", "text", "X-Amz-Meta-Color: blue"))
+	s.must(s.signed("PUT", s.s3, "/bucket/a.zip/b", "text", "X-Amz-Meta-Color: blue"))
 	const source, when = "X-Minio-Source-", ": 2020-01-02T03:04:05Z"
 	return []foreignRequest{{
 		name: "write an object", untouched: "NoSuchKey",
@@ -217,14 +217,14 @@ func (s *foreignStore) minioRequests() []foreignRequest {
 	}, {
 		name: "read an object",
 		try: func(q string, h ...string) (Answer, string) {
-			return s.signed("GET", s.s3, "/bucket/a.zip?"+q, "", h...), ""
+			return s.signed("GET", s.s3, "/bucket/a.zip/b?"+q, "", h...), ""
 		},
 		refused: []string{"X-Minio-Extract: true", "lambdaArn=arn"},
 		ignored: []string{source + "Proxy-Request: true", "X-Minio-Check-Replication-Ready: true"},
 	}, {
 		name: "list objects",
 		try: func(q string, h ...string) (Answer, string) {
-			return s.signed("GET", s.s3, "/bucket?prefix=a&"+q, "", h...), ""
+			return s.signed("GET", s.s3, "/bucket?prefix=a.zip/&"+q, "", h...), ""
 		},
 		obeyed:  []string{"metadata=true -> <X-Amz-Meta-Color>blue</X-Amz-Meta-Color>"},
 		refused: []string{"X-Minio-Extract: true", "events=s3"}, ignored: []string{"unsorted=true"},
