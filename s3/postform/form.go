@@ -48,10 +48,9 @@ func Open(v *signature.Verifier, c *request.Call, body io.Reader, want checksum.
 		return nil, s3err.MalformedPOSTRequest
 	}
 	gate := &gate{src: body, left: maxHeadBytes}
-	parts := multipart.NewReader(gate, params["boundary"])
 	f := &Form{Call: *c}
 	f.Call.Fields = nil
-	file, err := f.readFields(parts)
+	file, err := f.readFields(gate, params["boundary"])
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +58,7 @@ func Open(v *signature.Verifier, c *request.Call, body io.Reader, want checksum.
 	if err := f.locate(file.FileName()); err != nil {
 		return nil, err
 	}
-	err = f.verify(v, file, want, now)
+	err = f.verify(v, content{file, gate}, want, now)
 	return f, cmp.Or(err, f.becomeHeaders(c)) // also after a refusal: a page can read the error only if its origin is known
 }
 
@@ -103,15 +102,15 @@ func (f *Form) has(name string) bool {
 }
 
 // readFields reads up to the file.
-func (f *Form) readFields(parts *multipart.Reader) (*multipart.Part, error) {
-	size := 0
+func (f *Form) readFields(body *gate, boundary string) (*multipart.Part, error) {
+	parts, size := multipart.NewReader(body, boundary), 0
 	for {
 		part, err := parts.NextPart()
 		if err == io.EOF {
 			return nil, s3err.InvalidArgument.Because("POST requires exactly one file upload per request.").With("ArgumentName", "file")
 		}
 		if err != nil {
-			return nil, broken(err)
+			return nil, body.explain(err)
 		}
 		name := strings.ToLower(part.FormName())
 		if name == "file" {
@@ -119,7 +118,7 @@ func (f *Form) readFields(parts *multipart.Reader) (*multipart.Part, error) {
 		}
 		value, err := io.ReadAll(io.LimitReader(part, maxFieldsBytes+1))
 		if err != nil {
-			return nil, broken(err)
+			return nil, body.explain(err)
 		}
 		if size += len(value); size > maxFieldsBytes || len(f.Call.Fields) == maxFields {
 			return nil, s3err.MaxPostPreDataLengthExceeded
@@ -129,20 +128,6 @@ func (f *Form) readFields(parts *multipart.Reader) (*multipart.Part, error) {
 		}
 		f.Call.Fields = append(f.Call.Fields, request.Field{Name: name, Value: string(value)})
 	}
-}
-
-// broken tells a malformed form from an error of the connection.
-func broken(err error) error {
-	var e *s3err.Error
-	switch {
-	case errors.As(err, &e):
-		return err
-	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
-		return s3err.IncompleteBody
-	case errors.Is(err, multipart.ErrMessageTooLarge), strings.HasPrefix(err.Error(), "multipart:"), strings.HasPrefix(err.Error(), "malformed MIME"):
-		return s3err.MalformedPOSTRequest
-	}
-	return err
 }
 
 // locate names the object, and refuses what this server does not do.
@@ -173,8 +158,9 @@ func (f *Form) conditionValues() map[string]string {
 
 // A gate ends a form that has too much before its file.
 type gate struct {
-	src  io.Reader
-	left int64
+	src     io.Reader
+	left    int64
+	failure error // that Read has returned, other than io.EOF
 }
 
 func (g *gate) Read(p []byte) (int, error) {
@@ -182,6 +168,36 @@ func (g *gate) Read(p []byte) (int, error) {
 		return 0, s3err.MaxPostPreDataLengthExceeded.Because("%s", s3err.MaxPostPreDataLengthExceeded.Message())
 	}
 	n, err := g.src.Read(p[:min(int64(len(p)), g.left)])
-	g.left -= int64(n)
+	if g.left -= int64(n); err != nil && err != io.EOF {
+		g.failure = err
+	}
+	return n, err
+}
+
+// explain tells a malformed form from an error of the connection. The parsers have many errors, so every error that the connection
+// has not caused is the form's.
+func (g *gate) explain(err error) error {
+	switch {
+	case errors.As(err, new(*s3err.Error)):
+		return err
+	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
+		return s3err.IncompleteBody
+	case g.failure != nil:
+		return g.failure
+	}
+	return s3err.MalformedPOSTRequest
+}
+
+// content is the file of a form. Its transfer encoding may be malformed, too.
+type content struct {
+	part *multipart.Part
+	body *gate
+}
+
+func (c content) Read(p []byte) (int, error) {
+	n, err := c.part.Read(p)
+	if err != nil && err != io.EOF {
+		err = c.body.explain(err)
+	}
 	return n, err
 }

@@ -215,3 +215,16 @@ func FuzzOpen(f *testing.F) {
 		}
 	})
 }
+
+func TestBadTransferEncodingIsTheClientsFault(t *testing.T) {
+	part := func(name, text string) string {
+		return "--b\r\nContent-Disposition: form-data; name=" + name + "\r\nContent-Transfer-Encoding: quoted-printable\r\n\r\n" + text + "\r\n"
+	}
+	for _, bad := range []string{"a\x01", "a=\rb", strings.Repeat("a", 5000)} {
+		for _, form := range []string{part("key", bad) + part("file", "a"), part("key", "k") + part("file", bad)} {
+			if _, _, err := read(t, "multipart/form-data; boundary=b", form+"--b--\r\n", noon); !errors.Is(err, s3err.MalformedPOSTRequest) {
+				t.Errorf("%.300q: %v", form, err)
+			}
+		}
+	}
+}
