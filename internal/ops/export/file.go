@@ -32,7 +32,8 @@ func Write(stdout io.Writer, name string, write func(io.Writer) error) error {
 		return errors.Join(err, w.Flush())
 	}
 	var incomplete error
-	err := vfs.Publish(name, 0o666, func(w io.Writer) error {
+	// The file has private data, so it gets the mode of the store's own files.
+	err := vfs.Publish(name, 0o640, func(w io.Writer) error {
 		err := write(w)
 		if errors.Is(err, ErrIncomplete) {
 			incomplete, err = err, nil
