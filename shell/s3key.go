@@ -107,10 +107,9 @@ func (c *s3KeyCreate) Check(args []string) (err error) {
 		return err
 	}
 	for _, bucket := range c.buckets {
-		// In an action, "/" would mean the filer's files, and "*" all buckets.
-		if request.CheckBucketName(bucket) != nil {
+		if request.CheckBucketName(bucket) != nil && !isBucketPattern(bucket) {
 			return usageErrorf("-bucket=%.80q is not the name of a bucket, which has 3 to 63 lower-case letters, digits, hyphens and dots. "+
-				"For a pattern, a prefix or a directory, use -actions", bucket)
+				"A pattern such as logs-* works, too. For all buckets, a prefix or a directory, use -actions", bucket)
 		}
 	}
 	flag := "-actions"
@@ -130,6 +129,12 @@ func (c *s3KeyCreate) Check(args []string) (err error) {
 		return usageErrorf("%s: %v", flag, err)
 	}
 	return nil
+}
+
+// isBucketPattern reports whether a text is a part of a name with stars. In an action, "/" would mean the filer's files, and "*" all buckets.
+func isBucketPattern(text string) bool {
+	fixed := strings.ReplaceAll(text, "*", "")
+	return fixed != text && fixed != "" && strings.Trim(fixed, "abcdefghijklmnopqrstuvwxyz0123456789.-") == ""
 }
 
 // noActions is the value of -actions when the flag is not given. No command line can hold it.
