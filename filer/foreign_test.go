@@ -26,10 +26,25 @@ func TestTTLOfZeroMeansNoExpiry(t *testing.T) {
 func TestMoveChangesNoTTL(t *testing.T) {
 	x := start(t)
 	x.want(201, "PUT", "/dir/draft?ttl=1h", "text")
-	for _, query := range []string{"/dir/draft&ttl=1d", "/dir/draft&ttl=0", "/dir/draft&ttl=3x", "/dir&ttl=0", "/dir/draft&replication=001", "/dir/draft&overwrite=false"} {
+	for _, query := range []string{"/dir/draft&ttl=1d", "/dir/draft&ttl=0", "/dir/draft&ttl=3x", "/dir&ttl=0", "/dir/draft&replication=001",
+		"/dir/draft&collection=other", "/dir/draft&mode=600", "/dir&replication=000"} {
 		x.want(400, "POST", "/moved?mv.from="+query, "")
 	}
 	x.want(204, "POST", "/moved?mv.from=/dir/draft&ttl=60m", "")
+}
+
+func TestMoveTakesWhatChangesNothing(t *testing.T) {
+	x := start(t)
+	const own = "collection=logs&replication=000&mode=640"
+	x.want(201, "PUT", "/a?"+own, "first")
+	x.want(204, "POST", "/b?mv.from=/a&overwrite=false&"+own, "")
+	x.want(201, "PUT", "/a", "second")
+	x.want(409, "POST", "/b?mv.from=/a&overwrite=false", "")
+	x.want(412, "POST", "/c?mv.from=/a&overwrite=false", "", "If-Match", "*")
+	x.want(204, "POST", "/c?mv.from=/a&replication=000", "") // the masters' default
+	if got := x.want(200, "GET", "/b", "").body; got != "first" {
+		t.Errorf("the target has %q", got)
+	}
 }
 
 func TestFormForADirectoryWithoutItsSlash(t *testing.T) {
