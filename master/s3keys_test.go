@@ -3,6 +3,7 @@ package master
 import (
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"testing"
 
@@ -77,6 +78,13 @@ func holderOf(t *testing.T, s *secret.Secret, master string) *client.Client {
 	return c
 }
 
+// missHandshake lets a handshake with a server fail, as happens on a busy machine. An optional secret then takes that server for an open one.
+func missHandshake(t *testing.T, own *trust.Trust, address string) {
+	if conn, err := own.Dial(t.Context(), new(net.Dialer), address, "no-such-protocol"); err == nil {
+		conn.Close()
+	}
+}
+
 // The leader sees only the follower that forwards a request, and a follower with an optional secret proves that secret for everybody.
 func TestOpenStoreChangesKeysOnlyWithItsSecret(t *testing.T) {
 	t.Parallel()
@@ -106,6 +114,9 @@ func TestOpenStoreChangesKeysOnlyWithItsSecret(t *testing.T) {
 			if guard() == nil {
 				return
 			}
+			follower := masters[2]
+			follower.poll("the first key", func() bool { return follower.m.node.Machine.S3Keys().Revision > 0 })
+			missHandshake(t, follower.cfg.Guard.Trust, masters[0].cfg.Address)
 			if err := holderOf(t, own, masters[2].cfg.Address).PutS3Key(t.Context(), 1, key); err != nil {
 				t.Error("a change with the secret:", err)
 			}

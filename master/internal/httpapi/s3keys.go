@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/internal/http/httpx"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
@@ -57,6 +58,10 @@ func passWithOwnProof(api *Server, ctx *fasthttp.RequestCtx, to *leadership.Alle
 	var cfg client.Config
 	if httpx.Trusted(ctx) {
 		cfg.Trust = api.cfg.Guard.Secret()
+		// An optional secret is left out after a slow handshake, and the leader would then refuse every change but the first.
+		if !cfg.Trust.Closed() && api.node.Machine.S3Keys().Revision > 0 {
+			cfg.Trust = trust.New(cfg.Trust.Secret(), trust.Required)
+		}
 	}
 	body, err := httpx.ReadBody(ctx, api.beats, formLimit)
 	if err != nil {
