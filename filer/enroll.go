@@ -42,6 +42,8 @@ type Enrollment struct {
 	AcceptEmpty bool
 	// AcceptFlag is the flag that sets AcceptEmpty. The refusal names it.
 	AcceptFlag string
+	// Former is an embedded store that the server has left in its directory, or nil. An empty store may take its place.
+	Former *wire.FormerStore
 	// Sites reports the problems of links with other sites, as a SitePort does. It may be nil.
 	Sites interface{ Trouble() string }
 }
@@ -175,6 +177,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	if s.ID != r.report.ID {
 		r.report = wire.StoreReport{ID: s.ID, Server: r.Server, Location: oneLine(r.Location), Applies: s.Empty, Leaves: r.report.Leaves}
 	}
+	if r.report.Former = nil; r.report.Applies && r.Former != nil {
+		r.report.Former = &wire.FormerStore{ID: r.Former.ID, Location: oneLine(r.Former.Location)}
+	}
 	r.report.Empty, r.report.Joined, r.report.Shared = s.Empty, s.Joined, s.Shared
 	// A store that has never joined asks without force first, to learn whether it takes the place of another store.
 	r.report.Forced = r.report.Applies && r.AcceptEmpty && (s.Joined || r.successor == s.ID)
@@ -222,7 +227,11 @@ func (r *storeReporter) send(ctx context.Context) error {
 	case verdict.Replaces != nil:
 		return r.refusal(verdict.Replaces)
 	}
-	r.report.Applies = false
+	if r.report.Applies = false; verdict.LeavesFormer && r.Former != nil {
+		r.log.Warn("this filer begins with an empty database, and does not serve the files of the embedded store in its directory. Their chunks are kept",
+			"store", r.Former.Location, "advice", "To get the names, start a filer on that directory without the database, on another port. In weed shell, run "+
+				"fs.meta.save with that filer, stop it, and run fs.meta.load with this filer. Then store.forget "+r.Former.ID+" ends the warning of weed status")
+	}
 	for _, w := range verdict.Warnings {
 		if !slices.Contains(r.warnings, w) {
 			r.log.Warn(w.What, "advice", w.Advice)

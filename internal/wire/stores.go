@@ -41,11 +41,24 @@ type StoreReport struct {
 	Joined bool `json:"joined,omitempty"`
 	// Forced says that the operator wants this store, whichever store it replaces.
 	Forced bool `json:"forced,omitempty"`
+	// Former is the embedded store that the server still has in its directory, and no longer uses. The empty store may take its place.
+	Former *FormerStore `json:"former,omitempty"`
 	// Shared says that servers of another cluster use the store, too.
 	Shared bool `json:"shared,omitempty"`
 	Leaves bool `json:"leaves,omitempty"` // the server stops in order
 	// Deleted are buckets of the last verdict that no longer exist.
 	Deleted []LockedBucket `json:"deleted,omitempty"`
+}
+
+// A FormerStore is a store that is at hand, so it is not lost.
+type FormerStore struct {
+	ID       string `json:"id"`
+	Location string `json:"location"`
+}
+
+// Is reports whether a record names this store, in this place. After a migration the record has the same id and another location.
+func (f *FormerStore) Is(r *StoreRecord) bool {
+	return f != nil && f.ID == r.ID && f.Location == r.Location
 }
 
 // A StoreVerdict is the response to a StoreReport. The store is accepted unless Pending or Replaces is set.
@@ -54,6 +67,8 @@ type StoreVerdict struct {
 	Pending  bool           `json:"pending,omitempty"`  // the leader waits for the reports of other servers
 	Replaces *StoreRecord   `json:"replaces,omitempty"` // the known store whose place the empty store would take
 	Warnings []StoreWarning `json:"warnings,omitempty"`
+	// LeavesFormer says that the accepted store takes the place of StoreReport.Former.
+	LeavesFormer bool `json:"leavesFormer,omitempty"`
 	// Locked are some of the buckets for which the masters protect collections. Each verdict has others.
 	Locked []LockedBucket `json:"locked,omitempty"`
 }

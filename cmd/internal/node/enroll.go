@@ -6,6 +6,10 @@ import (
 	"strings"
 
 	"weed/filer"
+	"weed/internal/meta/kv"
+	"weed/internal/meta/kv/boltkv"
+	"weed/internal/meta/kvstore"
+	"weed/internal/wire"
 )
 
 const acceptEmptyFlag = "acceptEmptyStore"
@@ -23,11 +27,33 @@ func (f *storeFlags) enrollment(ip, server string) filer.Enrollment {
 	case f.redis.Addr != "":
 		e.Location = fmt.Sprintf("prefix %s in database %d of Redis at %s", f.redis.Prefix, f.redis.Database, f.redis.Addr)
 	default:
-		dir, err := filepath.Abs(f.dir)
-		if err != nil {
-			dir = f.dir
-		}
-		e.Location = dir + " on " + ip
+		e.Location = f.dirLocation(ip)
+	}
+	if f.mayLeaveDir && f.isExternal() {
+		e.Former = f.formerStore(ip)
 	}
 	return e
+}
+
+func (f *storeFlags) dirLocation(ip string) string {
+	dir, err := filepath.Abs(f.dir)
+	if err != nil {
+		dir = f.dir
+	}
+	return dir + " on " + ip
+}
+
+// formerStore returns the embedded store in the directory, if an empty database may take its place. Otherwise it returns nil.
+func (f *storeFlags) formerStore(ip string) *wire.FormerStore {
+	var found kvstore.Outline
+	err := boltkv.Peek(f.dir, func(r kv.Reader) error {
+		found = kvstore.OutlineOf(r)
+		return nil
+	})
+	// A fenced store was migrated, so an empty database has lost its data. Clients of buckets would take an empty store for the truth, and a
+	// sync would delete their own files.
+	if err != nil || found.ID == "" || found.IsFenced || found.HasBuckets {
+		return nil
+	}
+	return &wire.FormerStore{ID: found.ID, Location: f.dirLocation(ip)}
 }

@@ -106,7 +106,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 		masters string
 		peers   peersFlag
 	)
-	common.version = version
+	common.version, stores.mayLeaveDir = version, true
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := common.chooseIP(cmd, masters); err != nil {
 			return err

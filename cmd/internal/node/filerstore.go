@@ -32,6 +32,9 @@ const maxInlineMB = 1 << 20
 
 // storeFlags choose the store of a filer: the embedded one, or one server or cluster.
 type storeFlags struct {
+	// mayLeaveDir lets an empty database take the place of the embedded store in dir.
+	mayLeaveDir bool
+
 	prefix string
 	flags  *pflag.FlagSet
 	dir    string

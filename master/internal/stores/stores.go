@@ -92,6 +92,7 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	}
 	if !verdict.Pending && verdict.Replaces == nil {
 		u.applied = time.Time{}
+		verdict.LeavesFormer = slices.ContainsFunc(known, func(k wire.StoreRecord) bool { return r.Former.Is(&k) })
 		c.record(r, known)
 		verdict.Locked = c.release(r)
 	}
@@ -109,6 +110,9 @@ func (c *Controller) judge(u *use, known []wire.StoreRecord, now time.Time) (rep
 	}
 	for i := range known {
 		r := &known[i]
+		if u.Former.Is(r) { // the operator has chosen a database, and the names are still in the server's directory
+			continue
+		}
 		if slices.Contains(r.Servers, u.Server) {
 			if !c.uses[user{r.ID, u.Server}].heard.After(u.applied) {
 				replaces = r
@@ -150,7 +154,7 @@ func (c *Controller) heardAfter(store string, t time.Time) bool {
 func (c *Controller) record(r *wire.StoreReport, known []wire.StoreRecord) {
 	now := c.term.Now()
 	for _, other := range known {
-		if other.ID != r.ID && slices.Contains(other.Servers, r.Server) && (r.Forced || c.isGone(&other, r.Server, now)) {
+		if other.ID != r.ID && slices.Contains(other.Servers, r.Server) && (r.Forced || r.Former.Is(&other) || c.isGone(&other, r.Server, now)) {
 			other.Servers = slices.DeleteFunc(slices.Clone(other.Servers), func(s string) bool { return s == r.Server })
 			c.put(other)
 		}

@@ -65,6 +65,34 @@ func (f *fixture) warns(kinds ...string) {
 	}
 }
 
+func TestDatabaseMayFollowTheStoreInTheDirectory(t *testing.T) {
+	follows := func(id, formerID string) wire.StoreReport {
+		r := empty("a:1")
+		r.ID, r.Former = id, &wire.FormerStore{ID: formerID, Location: "/old"}
+		return r
+	}
+	refuses := func(f *fixture, known string, r wire.StoreReport) {
+		t.Helper()
+		f.want("pending", r)
+		f.Pass(silence)
+		f.want("refused for "+known, r)
+	}
+	refuses(begin(t), "old", follows("new", "another"))
+
+	f := begin(t)
+	f.want("accepted", follows("new", "old"))
+	f.want("accepted", wire.StoreReport{ID: "new", Location: "/new", Server: "a:1"})
+	refuses(f, "new", follows("flushed", "old"))
+
+	f = begin(t)
+	f.want("accepted", wire.StoreReport{ID: "old", Location: "migrated", Server: "a:1"})
+	refuses(f, "old", follows("flushed", "old"))
+
+	f = begin(t)
+	f.want("accepted", wire.StoreReport{ID: "missing", Location: "/missing", Server: "b:1"})
+	refuses(f, "missing", follows("new", "old"))
+}
+
 func TestEmptyStoreReplacesNoKnownStore(t *testing.T) {
 	for _, address := range []string{"a:1", "b:1"} {
 		f := begin(t)
