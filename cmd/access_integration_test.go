@@ -148,3 +148,24 @@ func TestStatusAdvisesChmodForAnOlderStore(t *testing.T) {
 	}
 	awaitOutput(t, "status", func(out string) bool { return !strings.Contains(out, "chmod") })
 }
+
+func TestForgedReportGivesNoCommandAndNoLine(t *testing.T) {
+	s, _ := startWithBucket(t, build(t))
+	for again, end := time.Tick(100*time.Millisecond), time.Now().Add(patience); ; <-again {
+		for _, fields := range []string{
+			`"server": "127.0.0.1:1", "dir": "/", "readablePath": "/"`,
+			`"server": "a\nforged:1", "dir": "/a", "readablePath": "/a\nforged"`,
+			`"server": "127.0.0.1:1", "dir": "/b\nforged", "state": "failed", "reason": "a\nforged"`,
+			`"server": "127.0.0.1:1", "dir": "-log_dir=/", "state": "failed"`,
+		} {
+			await(t, http.StatusOK, "POST", "http://"+s.master+wire.PathStateDisk, `{"role": "filer", `+fields+`}`)
+		}
+		_, out, _ := run(t, "status", "-details")
+		if strings.Contains(out, "chmod") || strings.Contains(out, "\nforged") || strings.Contains(out, "weed disk replace") || time.Now().After(end) {
+			t.Fatal(out)
+		}
+		if strings.Contains(out, "Other users of 127.0.0.1") { // otherwise the reports have expired before the question
+			return
+		}
+	}
+}

@@ -83,6 +83,9 @@ type Config struct {
 	Backups wire.BackupRunner
 	// OnLead is called with true when this master begins to lead, and with false when it leads no more (nil: nobody asks).
 	OnLead func(leads bool)
+	// OwnDirs are the absolute paths that the operator has given to the servers of this machine. In an open cluster, only these paths
+	// appear in a command that changes the modes of files.
+	OwnDirs []string
 	// VolumeServer and MetadataSynced are the other servers of this process, for /cluster/synced: the volume server's host:port (""), and a
 	// check of the copy of the metadata (nil). A machine with a volume server for each disk gives a comma list.
 	VolumeServer   string
@@ -190,7 +193,7 @@ func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
 	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
 		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, MachineMetrics: cfg.MachineMetrics, Backups: cfg.Backups, Cut: cfg.cut,
-		VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
+		OwnDirs: cfg.OwnDirs, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
 		n, m.leadership, abandoned, deps.Registry)
 	cfg.Guard.Register(deps.Registry)
 	if n.Metrics, err = newMetrics(deps.Registry, m.leadership, n); err == nil {

@@ -13,6 +13,7 @@ import (
 	"weed/client"
 	"weed/internal/cluster/problems"
 	"weed/internal/text/amount"
+	"weed/internal/text/termtext"
 	"weed/internal/wire"
 )
 
@@ -235,7 +236,7 @@ func firstLines(lines []string) []string {
 
 func writeFact(w io.Writer, name string, lines ...string) {
 	for _, line := range firstLines(lines) {
-		fmt.Fprintf(w, "%-9s %s\n", name, line)
+		fmt.Fprintf(w, "%-9s %s\n", name, termtext.Escape(line)) // it may have text from any report
 		name = ""
 	}
 }

@@ -47,6 +47,10 @@ type Overview struct {
 	Troubles    []Trouble        `json:"troubles"`
 	Copyings    []Copying        `json:"copyings"`
 	Awaits      string           `json:"awaits,omitempty"` // which servers a leader without records waits for
+	// ReportsProved says that only holders of the secret can report to the leader. Otherwise a ReadablePath is true only if it is in OwnReadable,
+	// which has the reported paths that the leader's own command line names.
+	ReportsProved bool     `json:"reportsProved,omitempty"`
+	OwnReadable   []string `json:"ownReadable,omitempty"`
 	// StateDisks are the directories of masters and filers that are not below a directory of volumes.
 	StateDisks []ServerDisk `json:"stateDisks,omitempty"`
 	// StoreWarnings concern the metadata stores.

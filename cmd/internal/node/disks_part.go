@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -91,7 +92,7 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 	transport := opsgateway.NewTransport(toolTrust(p.guard))
 	defer transport.CloseIdleConnections()
 	m.MachineMetrics = p.machineMetrics(me, transport).serve
-	s := &servers{master: &m, masterPort: ln}
+	s := &servers{master: &m, masterPort: ln, dirs: slices.Concat(p.paths, p.fast)}
 	leave := func(context.Context) error { return nil }
 	if !p.flags.stores.isExternal() && !m.NeverVotes {
 		s.metadata = &metadataGroup{trust: p.guard.Trust, idle: p.idle, bind: m.Bind, listener: ln, cfg: group.Config{Dir: filepath.Join(dir, "filer"),

@@ -148,7 +148,7 @@ func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
 		if err != nil {
 			return err
 		}
-		return p.run(ctx, logger, &servers{master: m, metadata: stores.group, volume: v, stateDisks: disks, ownMetadata: metadata,
+		return p.run(ctx, logger, &servers{master: m, metadata: stores.group, volume: v, dirs: state.dirs, stateDisks: disks, ownMetadata: metadata,
 			front: &front{dir: state.path, volume: *v, secret: func() (*secret.Secret, error) { return own, nil }}})
 	}, services...))
 }

@@ -86,6 +86,7 @@ type servers struct {
 	masterPort  net.Listener   // if the process has got the master's port from its parent
 	metadata    *metadataGroup // with a member that shares the master's port
 	volume      *volume.Config
+	dirs        []string // of -dir, or of -disks and -disks.metadata; only a master needs them
 	stateDisks  []*stateDisk
 	ownMetadata *ownMetadata // nil if this process keeps no metadata
 	// supervise is the part of the process in the supervision of -disks. It runs until its context ends.
@@ -108,6 +109,9 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 			return err
 		}
 		p.filer.Local, p.filer.Near = volumeServer, s.volume.URL
+	}
+	if s.master != nil {
+		s.master.OwnDirs = absolutePaths(s.dirs, s.stateDisks)
 	}
 	g := p.gateway
 	var ready *welcome

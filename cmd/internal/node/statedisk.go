@@ -110,6 +110,19 @@ func outside(disks []*stateDisk, dirs []string) []*stateDisk {
 	})
 }
 
+// absolutePaths returns directories as their reports name them.
+func absolutePaths(dirs []string, disks []*stateDisk) (paths []string) {
+	for _, dir := range dirs {
+		if path, err := filepath.Abs(dir); err == nil {
+			paths = append(paths, path)
+		}
+	}
+	for _, d := range disks {
+		paths = append(paths, d.path)
+	}
+	return paths
+}
+
 // withReports watches the disks while run runs, and tells the masters of their state and of the requests that this process fails.
 func (n node) withReports(ctx context.Context, masters []string, disks []*stateDisk, run func() error) error {
 	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"weed/internal/text/spelling"
+	"weed/internal/text/termtext"
 	"weed/internal/wire"
 )
 
@@ -34,7 +36,7 @@ type row struct {
 
 	what, then string   // one short line each, as far as the fields allow
 	details    []string // a detail with an empty field is left out
-	command    string
+	command    string   // it is left out if a field is empty
 }
 
 // An origin says which causes a kind of problem may follow from. It is then shown among the details of its cause.
@@ -92,7 +94,9 @@ func New(kind Kind, f Fields) Problem {
 	p := Problem{Kind: kind, Weight: r.weight, Unsafe: r.unsafe, NeedsServer: r.needsServer, Server: f["server"], Dir: f["dir"]}
 	p.What, _ = f.fill(r.what)
 	p.Then, _ = f.fill(r.then)
-	p.Command, _ = f.fill(r.command)
+	if command, complete := f.fill(r.command); complete {
+		p.Command = command
+	}
 	for _, detail := range r.details {
 		if text, complete := f.fill(detail); complete {
 			p.Details = strings.TrimSpace(p.Details + " " + text)
@@ -116,11 +120,26 @@ func (f Fields) fill(text string) (_ string, complete bool) {
 		case singular != plural:
 			return plural
 		case name != parts[1]:
-			return Sentence(f[name])
+			return Sentence(inOneLine(f[name]))
 		}
-		return f[name]
+		return inOneLine(f[name])
 	})
 	return strings.TrimSpace(text), complete
+}
+
+// inOneLine keeps a text from adding lines. In an open store, anybody may have reported that text.
+func inOneLine(text string) string { return termtext.Escape(strings.ReplaceAll(text, "\n", " ")) }
+
+// diskArguments returns the words that name a disk in a command. It returns "" if a word would pass for a flag, or can't be shown as it is.
+func diskArguments(words ...string) string {
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		if strings.HasPrefix(word, "-") || inOneLine(word) != word {
+			return ""
+		}
+		quoted[i] = spelling.Quote(word)
+	}
+	return strings.Join(quoted, " ")
 }
 
 // Sentence turns a server's message into a sentence. A first word that may be a name, such as an address or a file, keeps its case.

@@ -8,7 +8,6 @@ import (
 	"weed/client"
 	"weed/internal/disk/roster"
 	"weed/internal/text/amount"
-	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -88,7 +87,7 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 		note(DiskDamaged, Fields{"volumes": amount.Of(d.Damaged, "volume")})
 	}
 	if d.BadSectors >= wornSectors && d.Use == "" && d.Volumes+d.Shards > 0 {
-		note(DiskWorn, Fields{"sectors": amount.Of(int(d.BadSectors), "bad sector"), "disk": spelling.Quote(d.Server) + " " + spelling.Quote(d.Dir)})
+		note(DiskWorn, Fields{"sectors": amount.Of(int(d.BadSectors), "bad sector"), "disk": diskArguments(d.Server, d.Dir)})
 	}
 	switch fullAt := time.Unix(d.FullAtSecond, 0).UTC(); {
 	case d.Stuck != "":
@@ -109,9 +108,9 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 
 // ofBrokenDisk describes a disk that is read-only, has failed or is missing.
 func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
-	f := Fields{"server": d.Server, "dir": d.Dir, "state": d.Predicate(), "reason": d.Reason, "flag": l.flagOf(d), "disk": spelling.Quote(d.Dir)}
+	f := Fields{"server": d.Server, "dir": d.Dir, "state": d.Predicate(), "reason": d.Reason, "flag": l.flagOf(d), "disk": diskArguments(d.Dir)}
 	if l.owners[d.Dir] != d.Server {
-		f["disk"] = spelling.Quote(d.Server) + " " + f["disk"]
+		f["disk"] = diskArguments(d.Server, d.Dir)
 	}
 	if d.Volumes > 0 {
 		f["volumes"] = amount.Of(d.Volumes, "volume")

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/problems"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/master/state"
@@ -97,5 +98,18 @@ func (h statusRoutes) overview() *wire.Overview {
 	scheme := h.Erasure.FinalScheme()
 	o.Survive, o.DataShards, o.ParityShards = h.Survive.Status(), scheme.Data, scheme.Parity
 	o.Space = h.Erasure.Space()
+	o.ReportsProved, o.OwnReadable = h.api.cfg.Guard.Closed(), ownReadable(&o, h.api.cfg.OwnDirs)
 	return &o
+}
+
+// ownReadable returns those of the directories that a report calls readable by all users.
+func ownReadable(o *wire.Overview, dirs []string) (readable []string) {
+	for _, s := range problems.Servers(o) {
+		for i := range s.Disks {
+			if path := s.Disks[i].ReadablePath; path != "" && slices.Contains(dirs, path) && !slices.Contains(readable, path) {
+				readable = append(readable, path)
+			}
+		}
+	}
+	return readable
 }

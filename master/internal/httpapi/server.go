@@ -37,6 +37,7 @@ type Config struct {
 	MachineMetrics fasthttp.RequestHandler
 	Backups        wire.BackupRunner
 	Cut            Cut // of large files
+	OwnDirs        []string
 	VolumeServer   string
 	MetadataSynced func(context.Context) error
 }
