@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/url"
 	"os"
@@ -17,7 +16,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/child"
-	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/node"
 	"weed/cmd/internal/settings"
@@ -60,25 +58,16 @@ func localServers(proc string) (targets []healthTarget, err error) {
 
 // portsOf returns the ports that weed opens when it is started with args.
 func portsOf(args []string, p settings.Process) (targets []healthTarget, err error) {
-	root := newRoot()
-	root.SetErr(io.Discard)
-	if line, err := translateMinIO(root, args, p); err != nil {
+	if line, err := translateMinIO(newRoot(), args, p); err != nil {
 		return nil, err
 	} else if line != nil {
 		args = line.Args
 	}
-	command, args, err := cli.Normalise(root, args)
-	if err != nil || !cli.IsServerCommand(command.Name()) {
-		return nil, nil
-	}
-	flags := command.Flags()
-	flags.ParseErrorsAllowlist.UnknownFlags = true // the flags of the log: to parse them would change this process
-	if flags.Parse(args) != nil {
-		return nil, nil
-	}
-	if _, err := settings.Apply(command, p); err != nil {
+	command, err := readServerLine(args, p)
+	if err != nil || command == nil {
 		return nil, err
 	}
+	flags := command.Flags()
 	disks, _ := flags.GetString("disks") // only weed server has it
 	peers, _ := flags.GetString("peers") // the same
 	flags.VisitAll(func(f *pflag.Flag) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
@@ -17,8 +18,62 @@ import (
 
 // translateMinIO returns nil unless the arguments of a process are in MinIO's form.
 func translateMinIO(root *cobra.Command, args []string, p settings.Process) (*minioform.Line, error) {
-	server := cli.Subcommand(root, "server")
-	return minioform.Translate(args, p, func(flag string) bool { return cli.TakesValue(server, flag) })
+	return minioform.Translate(args, p, ownServer{root, p})
+}
+
+// ownServer implements minioform.Server for a process.
+type ownServer struct {
+	root    *cobra.Command
+	process settings.Process
+}
+
+func (s ownServer) TakesValue(flag string) bool {
+	return cli.TakesValue(cli.Subcommand(s.root, "server"), flag)
+}
+
+// Given ignores errors, because the start reads the same settings again, and then fails.
+func (s ownServer) Given(args []string) map[string]string {
+	given := map[string]string{}
+	if command, _ := readServerLine(append([]string{"server"}, args...), s.process); command != nil {
+		command.Flags().Visit(func(f *pflag.Flag) { given[f.Name] = f.Value.String() })
+	}
+	return given
+}
+
+func (s ownServer) CommandFor(word string) string {
+	switch word {
+	case "help":
+		return "weed help server"
+	case "start", "run":
+		return "weed server -dir=./data -s3"
+	case "stop", "restart":
+		return "systemctl " + word + " weed"
+	case "info", "list":
+		return "weed status"
+	}
+	if cli.Subcommand(s.root, word) != nil {
+		return "weed " + word
+	}
+	return ""
+}
+
+// readServerLine returns a server's command with the flags that it has in a process, and changes nothing in this process.
+// The command is nil if the arguments start no server.
+func readServerLine(args []string, p settings.Process) (*cobra.Command, error) {
+	root := newRoot()
+	root.SetErr(io.Discard)
+	command, args, err := cli.Normalise(root, args)
+	if err != nil || !cli.IsServerCommand(command.Name()) {
+		return nil, nil
+	}
+	flags := command.Flags()
+	flags.ParseErrorsAllowlist.UnknownFlags = true // the flags of the log: to parse them would change this process
+	if flags.Parse(args) != nil {
+		return nil, nil
+	}
+	p.Foreign = true
+	_, err = settings.Apply(command, p)
+	return command, err
 }
 
 // normalise is cli.Normalise for the arguments of this process, which may be in MinIO's form, or begin with the title of a child.

@@ -158,3 +158,19 @@ func TestFirstS3Key(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestKeyOfAnApplicationIsNoSecondRoot(t *testing.T) {
+	privatePlace(t)
+	s := newS3Store(t)
+	app, root := s3TestKey{"application", "its-own-secret"}, s3TestKey{"minioadmin", "the-root-secret"}
+	for i, key := range []s3TestKey{app, root} {
+		t.Setenv(node.KeyVariables[i][0], key.AccessKey)
+		t.Setenv(node.KeyVariables[i][1], key.SecretKey)
+	}
+	start(t, "server", s.dir, "--address", s.gateway, "--console-address", s.master, fmt.Sprint("-volume.port=", freeport.Port(t)))
+	s.awaits(t, root, http.StatusOK)
+	s.awaits(t, app, http.StatusForbidden)
+	awaitRun(t, "status", s.gateway) // the tools work with these variables
+	wantRun(t, "bucket create photos", exitOK)
+	wantRun(t, "check", exitOK)
+}

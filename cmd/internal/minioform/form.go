@@ -31,21 +31,36 @@ type form struct {
 	dirs    []string
 	options map[string]string // MinIO's flags
 	ours    []string          // weed's own flags, which pass unchanged
+	given   map[string]string // see Server.Given
+}
+
+// Server knows the flags of weed server.
+type Server interface {
+	// TakesValue reports whether a flag needs a value.
+	TakesValue(flag string) bool
+	// Given returns the values that the user has set, by the names of their flags: with these arguments, in variables or in a file.
+	Given(args []string) map[string]string
+	// CommandFor returns what somebody who types "weed server WORD" wants to run, or "" if the word is no command.
+	CommandFor(word string) string
 }
 
 // options are MinIO's flags, and say whether they take a value.
 var options = map[string]bool{"address": true, "console-address": true, "certs-dir": true, "S": true, "config": true, "config-dir": true, "C": true,
 	"ftp": true, "quiet": false, "anonymous": false, "json": false, "compat": false, "no-compat": false}
 
-// Translate returns nil unless the arguments are in MinIO's form. takesValue says whether one of weed server's own flags needs a value.
-func Translate(args []string, p settings.Process, takesValue func(flag string) bool) (*Line, error) {
+// Translate returns nil unless the arguments are in MinIO's form.
+func Translate(args []string, p settings.Process, server Server) (*Line, error) {
 	f := &form{process: p, options: map[string]string{}}
 	if len(args) > 0 && args[0] == "minio" { // the entry point of MinIO's image allows it
 		args = args[1:]
 	}
-	if !f.read(args, takesValue) {
+	if !f.read(args, server.TakesValue) {
 		return nil, nil
 	}
+	if err := f.refuseCommand(server); err != nil {
+		return nil, err
+	}
+	f.given = server.Given(f.ours)
 	if len(f.dirs) == 0 {
 		f.dirs = strings.Fields(f.variable("MINIO_VOLUMES"))
 	}
@@ -102,6 +117,18 @@ func (f *form) read(args []string, takesValue func(flag string) bool) bool {
 	return isServer && len(f.dirs)+len(f.options) > 0
 }
 
+// refuseCommand keeps a mistyped command, such as "weed server status", from starting a new store in a directory of that name.
+func (f *form) refuseCommand(server Server) error {
+	for _, word := range f.dirs {
+		if command := server.CommandFor(word); command != "" {
+			if info, err := os.Stat(f.path(word)); err != nil || !info.IsDir() {
+				return cli.UsageErrorf("did you mean %q? To start a new store in a directory of that name, write ./%s", command, word)
+			}
+		}
+	}
+	return nil
+}
+
 func (f *form) add(flags ...string) { f.Args = append(f.Args, flags...) }
 
 func (f *form) note(format string, args ...any) {
@@ -138,25 +165,34 @@ func (f *form) checkOptions() error {
 }
 
 // listen opens S3 and the console where MinIO would. The other ports are closed by -readTokens, and share the console's address.
+// MinIO listens on all addresses by default. An address that the user has given to weed takes the place of that default.
 func (f *form) listen() error {
 	host, port, err := f.address("address", "MINIO_ADDRESS", ":9000")
 	if err != nil {
 		return err
 	}
-	f.add("-s3", "-s3.port="+port, "-s3.ip.bind="+host, "-s3.dropSlash")
+	own := cmp.Or(f.given["ip.bind"], f.given["ip"])
+	f.add("-s3", "-s3.port="+port)
+	if f.given["s3.ip.bind"] == "" && (own == "" || !isAnywhere(host)) {
+		f.add("-s3.ip.bind=" + host)
+	}
+	f.add("-s3.dropSlash")
 	host, port, err = f.address("console-address", "MINIO_CONSOLE_ADDRESS", net.JoinHostPort(host, "9333"))
 	if isOff(f.variable("MINIO_BROWSER")) {
 		host = "127.0.0.1"
-		f.note("with MINIO_BROWSER=off, only this machine reaches the console")
+		f.note("with MINIO_BROWSER=off, the console listens on %s", cmp.Or(own, host))
 	}
-	if ip := net.ParseIP(host); ip != nil && ip.IsUnspecified() {
+	switch {
+	case isAnywhere(host) && own == "":
 		f.add("-ip.bind=" + host)
-	} else {
+	case !isAnywhere(host) && f.given["ip"] == "" && (own == "" || own == host || isAnywhere(own)): // the servers must reach each other at -ip
 		f.add("-ip=" + host)
 	}
 	f.add("-master.port="+port, "-readTokens")
 	return err
 }
+
+func isAnywhere(host string) bool { return net.ParseIP(cli.PlainHost(host)).IsUnspecified() }
 
 func (f *form) address(option, variable, usual string) (host, port string, err error) {
 	text := cmp.Or(f.options[option], f.variable(variable), usual)

@@ -12,8 +12,15 @@ import (
 
 func translate(dir, line, variables string) (*Line, error) {
 	p := settings.Process{Dir: dir, Environment: append(strings.Fields(variables), "HOME=/nowhere")}
-	return Translate(strings.Fields(line), p, func(flag string) bool { return flag != "filer" })
+	return Translate(strings.Fields(line), p, plainServer{})
 }
+
+// plainServer has no settings and no commands. The tests of package cmd use the real flags.
+type plainServer struct{}
+
+func (plainServer) TakesValue(flag string) bool      { return flag != "filer" }
+func (plainServer) Given([]string) map[string]string { return nil }
+func (plainServer) CommandFor(string) string         { return "" }
 
 func TestTranslate(t *testing.T) {
 	dir := t.TempDir()
@@ -93,7 +100,7 @@ func FuzzTranslate(f *testing.F) {
 	f.Add("minio server http://a{1...4}/b -S", "MINIO_DEFAULT_BUCKETS=a:b;c")
 	f.Fuzz(func(t *testing.T, text, variables string) {
 		p := settings.Process{Environment: strings.Fields(variables), Foreign: true}
-		if line, _ := Translate(strings.Fields(text), p, func(string) bool { return true }); line != nil && !slices.Contains(line.Args, "-readTokens") {
+		if line, _ := Translate(strings.Fields(text), p, plainServer{}); line != nil && !slices.Contains(line.Args, "-readTokens") {
 			t.Errorf("an open store: %q", line.Args)
 		}
 	})

@@ -59,7 +59,7 @@ func (f *form) readVariables() error {
 	if len(unused) > 0 {
 		f.note("these variables of MinIO have no effect here: %s", strings.Join(unused, ", "))
 	}
-	f.add("-s3.allowedOrigins=" + cmp.Or(f.variable("MINIO_API_CORS_ALLOW_ORIGIN"), "*"))
+	f.allowOrigins()
 	if domains := f.variable("MINIO_DOMAIN"); domains != "" {
 		f.add("-s3.domainName=" + domains)
 	}
@@ -74,6 +74,15 @@ func (f *form) readVariables() error {
 		f.add("-s3.buckets=" + strings.Join(buckets, ","))
 	}
 	return nil
+}
+
+// allowOrigins lets all pages use the buckets, as MinIO does, unless the user has named origins.
+func (f *form) allowOrigins() {
+	origins := cmp.Or(f.variable("MINIO_API_CORS_ALLOW_ORIGIN"), "*")
+	_, forS3 := f.given["s3.allowedOrigins"]
+	if _, forAll := f.given["allowedOrigins"]; !forS3 && (!forAll || origins != "*") {
+		f.add("-s3.allowedOrigins=" + origins)
+	}
 }
 
 const minPasswordBytes = 8
@@ -96,10 +105,19 @@ func (f *form) readKey() (err error) {
 			return fmt.Errorf("%s needs at least %d characters, as in MinIO", names[1], minPasswordBytes)
 		}
 		if f.Key[0] != "" {
+			f.keepOneRoot(names[0])
 			break
 		}
 	}
 	return nil
+}
+
+// keepOneRoot is for a file of variables that the store shares with an application. MinIO gives the application's key no rights.
+func (f *form) keepOneRoot(variable string) {
+	if f.variable("AWS_ACCESS_KEY_ID")+f.variable("AWS_SECRET_ACCESS_KEY") != "" {
+		f.add("-s3.ignoreAwsKey")
+		f.note("%s is the administrator. AWS_ACCESS_KEY_ID makes no second one, and is used only for backups to S3", variable)
+	}
 }
 
 // secret returns the text of the file that NAME_FILE names, or else the variable itself.

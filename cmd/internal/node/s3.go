@@ -48,6 +48,7 @@ type s3Flags struct {
 	lifecycleDay time.Duration
 	acls         bool
 	dropSlash    bool
+	ignoreAwsKey bool
 	website      websiteFlags
 }
 
@@ -66,6 +67,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.domainName, prefix+"domainName", "", "A comma `list` of domains for virtual-hosted-style requests. "+
 		"With s3.example.com, the host photos.s3.example.com is the bucket photos.")
 	flags.StringVar(&f.config, prefix+"config", "", "A JSON `file` with the identities that may use S3: their keys and actions.")
+	flags.BoolVar(&f.ignoreAwsKey, prefix+"ignoreAwsKey", false, "Make no administrator of the key in AWS_ACCESS_KEY_ID. Backups still use that key.")
 	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets to create at the start.")
 	flags.BoolVar(&f.acls, prefix+"acls", false, "Enable ACLs in new buckets, for applications that send public-read with their uploads.")
 	flags.BoolVar(&f.dropSlash, prefix+"dropSlash", false, "Let new buckets drop the leading slash of a key, as MinIO does.")
@@ -169,7 +171,7 @@ func (f *s3Flags) identities() (*access.Identities, error) {
 	}
 	for _, names := range KeyVariables {
 		key, secret := os.Getenv(names[0]), os.Getenv(names[1])
-		if key == "" && secret == "" {
+		if key == "" && secret == "" || f.ignoreAwsKey && names == KeyVariables[0] {
 			continue
 		}
 		if err := ids.AddAdmin(key, secret); err != nil {

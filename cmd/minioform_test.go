@@ -1,0 +1,55 @@
+package cmd
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"weed/cmd/internal/node"
+	"weed/cmd/internal/settings"
+	"weed/internal/test/testfiles"
+)
+
+func TestMinIOFormWidensNoSetting(t *testing.T) {
+	dir := t.TempDir()
+	testfiles.Write(t, filepath.Join(dir, "weed.toml"), []byte(`"ip.bind" = "127.0.0.3"`))
+	for _, c := range []struct{ flags, variables, want string }{ // want: the hosts of S3 and of the master, and the origins of S3
+		{"", "", "0.0.0.0 0.0.0.0 *"},
+		{"-ip.bind=127.0.0.1", "", "127.0.0.1 127.0.0.1 *"},
+		{"-v 1 --ip.bind 127.0.0.1 --address :9000 --console-address 0.0.0.0:9001", "", "127.0.0.1 127.0.0.1 *"},
+		{"", "WEED_IP_BIND=127.0.0.1", "127.0.0.1 127.0.0.1 *"},
+		{"-ip=127.0.0.2", "", "127.0.0.2 127.0.0.2 *"},
+		{"-ip=127.0.0.2 -ip.bind=0.0.0.0", "", "0.0.0.0 0.0.0.0 *"},
+		{"-configFile=weed.toml", "", "127.0.0.3 127.0.0.3 *"},
+		{"", "WEED_S3_IP_BIND=127.0.0.1", "127.0.0.1 0.0.0.0 *"},
+		{"--address 127.0.0.4:9000", "WEED_IP=127.0.0.1", "127.0.0.4 127.0.0.1 *"},
+		{"-allowedOrigins=http://a", "", "0.0.0.0 0.0.0.0 "},
+		{"", "WEED_S3_ALLOWED_ORIGINS=http://a", "0.0.0.0 0.0.0.0 http://a"},
+	} {
+		p := settings.Process{Dir: dir, Environment: strings.Fields(c.variables)}
+		line, err := translateMinIO(newRoot(), strings.Fields("server ./data "+c.flags), p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		command, err := readServerLine(line.Args, p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		flags := command.Flags()
+		got := node.HostOf(flags, flags.Lookup("s3.port")) + " " + node.HostOf(flags, flags.Lookup("master.port")) + " " + flags.Lookup("s3.allowedOrigins").Value.String()
+		if got != c.want {
+			t.Errorf("%s %s: %q, want %q", c.variables, c.flags, got, c.want)
+		}
+	}
+}
+
+func TestMistypedCommandStartsNoStore(t *testing.T) {
+	p := settings.Process{Dir: t.TempDir()}
+	testfiles.Write(t, filepath.Join(p.Dir, "backup/file"), nil)
+	for word, advice := range map[string]string{"status": `"weed status"`, "help": `"weed help server"`, "./status": "", "backup": "", "data": ""} {
+		_, err := translateMinIO(newRoot(), []string{"server", word}, p)
+		if (err != nil) != (advice != "") || err != nil && !strings.Contains(err.Error(), advice) {
+			t.Errorf("weed server %s: %v", word, err)
+		}
+	}
+}
