@@ -66,7 +66,7 @@ var floors = []floor{
 	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "internal/text/unpack", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
 		tests: []string{"client", "internal/..."}},
 	// The judgement of health reads what clients of the masters get.
-	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/wire"}},
+	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/text/termtext", "internal/wire"}},
 	{packages: "internal/cluster/capacity", may: []string{"internal/cluster/problems", "internal/text/amount", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
