@@ -194,7 +194,7 @@ func (w *tour) followAdvice(f *testcluster.Server) {
 	former, saved := w.c.StartFiler("-dir="+f.Dir), filepath.Join(w.TempDir(), "names")
 	w.run("shell", "-master="+w.master.Addr, "-filer="+former.Addr, "-c", "fs.meta.save -o "+saved+" /")
 	former.Term()
-	w.run("shell", "-master="+w.master.Addr, "-filer="+f.Addr, "-c", "fs.meta.load "+saved)
+	w.run("shell", "-master="+w.master.Addr, "-filer="+f.Addr, "-c", "fs.meta.load -yes "+saved)
 	w.await(http.StatusOK, hello, http.MethodGet, f.URL("/early/hello.txt"))
 }
 
