@@ -200,6 +200,25 @@ func (s *Set) create(id blob.VolumeID, create func() (*storage.Volume, error)) (
 	return v, nil
 }
 
+// CreateOutside serves the empty copy that create adds to the store. A primary is going to fill that copy, so it begins outside of its
+// group. Otherwise readers would take it for the only copy, and would be told that its blobs do not exist.
+func (s *Set) CreateOutside(id blob.VolumeID, create func(*storage.Store) (*storage.Volume, error)) (*Volume, error) {
+	defer s.lock(id)()
+	made, err := create(s.Store)
+	if err != nil {
+		return nil, err
+	}
+	if made.Placement().Copies() == 1 { // with anything kept, a restart does not take it for the only copy either
+		if err := made.Log().Save([]byte("{}"), false); err != nil {
+			return nil, errors.Join(err, s.Store.Delete(id, made.Collection()))
+		}
+	}
+	v := Serve(made)
+	_, err = s.join(v, nil)
+	s.replace(func(m map[blob.VolumeID]*Volume) { m[id] = v })
+	return v, err
+}
+
 // Import is storage.Store.Import.
 func (s *Set) Import(id blob.VolumeID, collection string, bytes uint64, write func(storage.Files) error) (*Volume, error) {
 	made, err := s.Store.Import(id, collection, bytes, write)

@@ -95,7 +95,7 @@ func (c *cluster) addServer() *server {
 
 func (c *cluster) start(s *server) {
 	running, err := volume.New(volume.Config{Bind: s.address, Masters: []string{c.master}, Pulse: pulse, Lease: 1500 * time.Millisecond, FS: s.disk,
-		Dirs: []storage.Directory{{Path: "/d", MaxVolumes: 100}}, DiskTimeout: s.diskTimeout, Logger: c.log(s.address)})
+		Dirs: []storage.Directory{{Path: "/d", MaxVolumes: 100}}, DiskTimeout: s.diskTimeout, ReadRedirect: true, Logger: c.log(s.address)})
 	must(c.T, err)
 	s.stop = c.run(running.Run)
 	c.eventually("a server", func() error { return c.wantStatus(s, "GET", "/readyz", 200) })

@@ -338,8 +338,9 @@ func (rp *Controller) bring(c *Job, v *state.Volume) error {
 // makeCopy tells the server to create the empty copy. there is true when the server has created it. If the server already has a copy that it
 // has not reported yet, the job waits for the report: that copy may be good.
 func (rp *Controller) makeCopy(c *Job, v *state.Volume) (there bool, err error) {
+	// Without a size, the server would take the copy of a volume that is being moved for a new volume.
 	order := wire.CreateVolume{ID: uint32(v.ID), Collection: v.Collection, Replication: v.Placement.String(), TTL: v.TTL.String(),
-		Bytes: copyBytes(rp.term.Tree, v), Reserve: mayBorrow(v)}
+		Bytes: max(copyBytes(rp.term.Tree, v), 1), Reserve: mayBorrow(v)}
 	var info wire.VolumeInfo
 	err = rp.term.CreateCopy(string(c.To), order, &info)
 	var refused *client.StatusError

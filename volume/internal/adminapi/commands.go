@@ -66,12 +66,16 @@ func (s *handler) create(order wire.CreateVolume) error {
 	if order.ID == 0 {
 		return fmt.Errorf("%w: a volume's id is at least 1", core.ErrParameter)
 	}
-	create := s.node.Store.CreateCopy
+	id, create := blob.VolumeID(order.ID), (*storage.Store).CreateCopy
 	if order.Reserve {
-		create = s.node.Store.CreateInReserve
+		create = (*storage.Store).CreateInReserve
 	}
-	v, err := create(blob.VolumeID(order.ID), order.Collection, placement, ttl, order.Revision, order.Bytes)
-	if err == nil {
+	var v *replica.Volume
+	if order.Config == nil && (order.Bytes > 0 || placement.Copies() > 1) { // the volume exists on other servers
+		_, err = s.node.Store.CreateOutside(id, func(in *storage.Store) (*storage.Volume, error) {
+			return create(in, id, order.Collection, placement, ttl, order.Revision, order.Bytes)
+		})
+	} else if v, err = s.node.Store.CreateCopy(id, order.Collection, placement, ttl, order.Revision, order.Bytes); err == nil {
 		err = s.group(v, order.Config)
 	}
 	if err == nil {

@@ -30,7 +30,7 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 		return
 	}
 	var b *storage.Blob
-	err := s.node.Current(s.node.Store.Member(p.Volume), v, p.Key)
+	err := s.node.Current(v.Member(), v, p.Key)
 	if err == nil {
 		err = s.doHealed(v, &p, func() (err error) {
 			b, err = v.Stat(p.Key, p.Cookie)

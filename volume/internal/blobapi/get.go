@@ -53,7 +53,7 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	r := readers.Get().(*reader)
 	defer r.release()
-	copied := s.node.Store.Member(p.Volume)
+	copied := v.Member() // not by its id: a copy that a move has just deleted would pass for the only copy
 	whole := len(ctx.URI().QueryString())+len(ctx.Request.Header.PeekCanonical(headerRange)) == 0
 	c, ok, err := s.lookUp(r, copied, v, &p, whole)
 	if ok && err != nil {

@@ -128,7 +128,7 @@ var errNotAlone = errors.New("the way over the network answers this")
 
 // openLocal finds a blob and opens a part of it. Small content is in r, which is the body then.
 func (s *Handler) openLocal(r *reader, v *replica.Volume, p *blob.Path, part string) (body io.ReadCloser, at client.Extent, err error) {
-	c, ok, err := s.lookUp(r, s.node.Store.Member(p.Volume), v, p, part == "")
+	c, ok, err := s.lookUp(r, v.Member(), v, p, part == "")
 	if err == nil && (!ok || c.needle.Manifest) {
 		err = errNotAlone
 	}

@@ -54,7 +54,7 @@ func (s *Handler) write(wanted *wanted, v *replica.Volume, p *blob.Path, do func
 	}
 	lock.Lock()
 	defer lock.Unlock()
-	err := s.node.Current(s.node.Store.Member(p.Volume), v, p.Key)
+	err := s.node.Current(v.Member(), v, p.Key)
 	if err == nil {
 		err = wanted.check(v, p)
 	}

@@ -30,8 +30,8 @@ func (n *Node) Current(r *replica.Member, v *replica.Volume, key blob.Key) error
 // SureOf returns the volume of a blob if it is here and may be read at once.
 func (n *Node) SureOf(id blob.FileID) (*replica.Volume, bool) {
 	v, ok := n.Store.Volume(id.Volume)
-	if r := n.Store.Member(id.Volume); ok && r != nil {
-		ok = r.Readable() && v.Settled(id.Key, 0) == nil
+	if ok && v.Member() != nil {
+		ok = v.Member().Readable() && v.Settled(id.Key, 0) == nil
 	}
 	return v, ok
 }
