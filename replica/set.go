@@ -321,6 +321,7 @@ func (s *Set) Close() error {
 		close(s.stopSync)
 	}
 	<-s.syncDone
+	unsaved := s.saveUnlinked()
 	var closing errgroup.Group
 	closing.SetLimit(16) // each waits for a few syncs
 	for _, v := range *s.volumes.Load() {
@@ -330,7 +331,7 @@ func (s *Set) Close() error {
 	s.changing.Unlock()
 	s.rewrites.Lock() // until one that was under way has removed its files
 	defer s.rewrites.Unlock()
-	return s.Store.Close()
+	return errors.Join(unsaved, s.Store.Close())
 }
 
 // syncLoop serves storage.SyncInterval.

@@ -59,7 +59,7 @@ func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 	if _, err := disk.Stat(m.to.Base() + ".dat"); !stays && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%w as %s.dat, which is not served: remove its files if it is an old copy", ErrVolumeExists, m.to.Base()), err)
 	}
-	if _, coded := v.Coding(); coded {
+	if _, coded := v.Coding(); coded && !stays {
 		if err := d.holdShards(disk, own); err != nil {
 			return nil, err
 		}

@@ -262,3 +262,20 @@ func TestDeletedLogIsWrittenAgain(t *testing.T) {
 		t.Errorf("the keys %v are lost", lost)
 	}
 }
+
+func TestStopSavesADeletedLog(t *testing.T) {
+	c, s := newCluster(t, 1)
+	ids := c.fill(2, "000", fewWrites)
+	for _, id := range ids {
+		must(t, s[0].disk.Remove(baseOf(id)+".dat"))
+	}
+	c.write(ids[0], write{99, content(99, 100)}) // the other volume is idle
+	s[0].stop()
+	c.start(s[0])
+	for _, id := range ids {
+		_, err := s[0].disk.Stat(baseOf(id) + ".dat")
+		if must(t, err); len(c.lostOn(s[0], id)) > 0 {
+			t.Errorf("volume %d has lost blobs", id)
+		}
+	}
+}
