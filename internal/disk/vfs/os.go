@@ -108,13 +108,6 @@ func (f *osFile) writeNothing() error {
 	return nil
 }
 
-func (f *osFile) Sync() error {
-	if err := control(f.File, syncData); err != nil {
-		return &fs.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
-	}
-	return nil
-}
-
 func (f *osFile) Size() (int64, error) {
 	info, err := f.Stat()
 	if err != nil {

@@ -1,13 +1,19 @@
 package vfs
 
 import (
+	"io/fs"
 	"os"
 
 	"golang.org/x/sys/unix"
 )
 
-// syncData leaves out the time stamps, which saves a journal commit when the size has not changed.
-func syncData(fd int) error { return unix.Fdatasync(fd) }
+// Sync leaves out the time stamps, which saves a journal commit when the size has not changed.
+func (f *osFile) Sync() error {
+	if err := control(f.File, unix.Fdatasync); err != nil {
+		return &fs.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
+	}
+	return nil
+}
 
 // openDirect opens a file for writes that pass the page cache and are durable when they return. It returns nil if that fails, as on a
 // file system without such writes.

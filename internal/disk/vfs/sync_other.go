@@ -2,13 +2,10 @@
 
 package vfs
 
-import (
-	"os"
+import "os"
 
-	"golang.org/x/sys/unix"
-)
-
-func syncData(fd int) error { return unix.Fsync(fd) }
+// Sync must not call fsync, which leaves the bytes in the drive's cache on macOS. Package os uses F_FULLFSYNC there.
+func (f *osFile) Sync() error { return f.File.Sync() }
 
 // openDirect returns nil: direct writes are used on Linux only.
 func openDirect(string) *os.File { return nil }
