@@ -30,6 +30,10 @@ func (l *Log) diskFailed(err error) {
 		cause = CauseNoSpace
 		l.noteNoRoom()
 	}
+	// retryAppend can't heal a block that is larger than a page. The copy then leaves its group, and only new files bring it back.
+	if vfs.IsUnreadable(err) && vfs.IsAtBadBlock(l.v.dat(), l.end) && l.v.diskWorks() {
+		l.v.content.Load().noteDamage(Damage{Offset: WholeCopy, Reason: "the last block of the log can't be written"})
+	}
 	l.v.turnReadOnly(cause, err)
 }
 

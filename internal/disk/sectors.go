@@ -221,7 +221,7 @@ func (d *dataFile) Truncate(size int64) error {
 
 // ofDisk returns what the error of a change says about the disk. A change within a bad page fails in a read, which says nothing.
 func (d *dataFile) ofDisk(err error, offset int64) error {
-	if vfs.IsUnreadable(err) && vfs.IsBadPage(d, offset) {
+	if vfs.IsUnreadable(err) && vfs.IsAtBadBlock(d, offset) {
 		return nil
 	}
 	return err

@@ -20,6 +20,8 @@ import (
 	"errors"
 	"runtime"
 	"syscall"
+
+	"weed/internal/disk/vfs"
 )
 
 // State is the condition of a disk. The names are part of the API and of metrics.
@@ -77,7 +79,7 @@ func StateOf(err error) State {
 		return Full
 	case errno == syscall.EROFS:
 		return ReadOnly
-	case errno == syscall.EIO, errno == syscall.ENXIO, errno == syscall.ENODEV, errno == syscall.ESTALE, errno == syscall.EBADMSG,
+	case vfs.IsUnreadable(errno), errno == syscall.ENXIO, errno == syscall.ENODEV, errno == syscall.ESTALE, errno == syscall.EBADMSG,
 		errno == linuxEUCLEAN && runtime.GOOS == "linux":
 		return Failed
 	}

@@ -119,7 +119,9 @@ func (f *memFile) ReadAt(b []byte, offset int64) (int, error) {
 	if err != nil {
 		return 0, pathError("read", f.name, err)
 	}
-	bad, met := f.meetSector(func(page, pageEnd int64) bool { return max(page, offset) < min(pageEnd, offset+int64(len(b))) })
+	bad, _, met := f.meetSector(func(page, pageEnd, fileEnd int64) bool {
+		return max(page, offset) < min(pageEnd, fileEnd, offset+int64(len(b)))
+	})
 	f.disk.mu.RLock()
 	defer f.disk.mu.RUnlock()
 	if met {
@@ -149,11 +151,11 @@ func (f *memFile) WriteAt(b []byte, offset int64) (int, error) {
 		}
 	}
 	end := offset + int64(fits)
-	inPart := func(page, _ int64) bool {
-		return max(page, offset) < min(page+pageSize, end) && (offset > page || end < page+pageSize)
+	inPart := func(page, pageEnd, _ int64) bool {
+		return max(page, offset) < min(pageEnd, end) && (offset > page || end < pageEnd)
 	}
-	if bad, met := f.meetSector(inPart); met {
-		fits, cause = int(max(bad-offset, 0)), syscall.EIO
+	if bad, sector, met := f.meetSector(inPart); met {
+		fits, cause = int(max(bad-offset, 0)), sector.writeError()
 	}
 	m := f.disk
 	m.mu.Lock()
@@ -196,8 +198,8 @@ func (f *memFile) truncate(size int64) error {
 	if err := m.begin(Op{Kind: OpTruncate, Path: clean(f.name), Offset: size}); err != nil {
 		return err
 	}
-	if _, met := f.meetSector(func(page, pageEnd int64) bool { return page < size && size < pageEnd }); met {
-		return syscall.EIO
+	if _, sector, met := f.meetSector(func(page, pageEnd, fileEnd int64) bool { return page < size && size < min(pageEnd, fileEnd) }); met {
+		return sector.writeError()
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

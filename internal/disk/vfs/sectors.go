@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"syscall"
@@ -15,7 +16,15 @@ import (
 type BadSector struct {
 	Delay time.Duration // before each failure
 	Stays bool          // a write succeeds, and does not heal the sector
+	// BlockBytes takes the place of the page, for a file system with larger blocks.
+	BlockBytes int64
+	// WriteErrno takes the place of EIO in writes and truncations.
+	WriteErrno syscall.Errno
 }
+
+func (s BadSector) bytes() int64 { return cmp.Or(s.BlockBytes, pageSize) }
+
+func (s BadSector) writeError() error { return cmp.Or(s.WriteErrno, syscall.EIO) }
 
 // Spoil gives a file a bad sector at an offset. The sector outlives a crash, and goes away with the file.
 func (m *Mem) Spoil(name string, offset int64, sector BadSector) error {
@@ -31,7 +40,7 @@ func (m *Mem) Spoil(name string, offset int64, sector BadSector) error {
 	if n.bad == nil {
 		n.bad = badSectors{}
 	}
-	n.bad[offset/pageSize*pageSize] = sector
+	n.bad[offset-offset%sector.bytes()] = sector
 	return nil
 }
 
@@ -52,11 +61,10 @@ func (m *Mem) SectorFailures() int { return int(m.sectorFailures.Load()) }
 type badSectors map[int64]BadSector
 
 // meetSector looks for the first bad page that a call has to read. It waits for that sector, and returns the offset of its page.
-func (f *memFile) meetSector(reads func(page, pageEnd int64) bool) (page int64, met bool) {
-	var sector BadSector
+func (f *memFile) meetSector(reads func(page, pageEnd, fileEnd int64) bool) (page int64, sector BadSector, met bool) {
 	f.disk.mu.RLock()
 	for at, s := range f.node.bad {
-		if !f.closed.Load() && (!met || at < page) && reads(at, min(at+pageSize, f.node.now.size)) {
+		if !f.closed.Load() && (!met || at < page) && reads(at, at+s.bytes(), f.node.now.size) {
 			page, sector, met = at, s, true
 		}
 	}
@@ -65,7 +73,7 @@ func (f *memFile) meetSector(reads func(page, pageEnd int64) bool) (page int64, 
 		f.disk.sectorFailures.Add(1)
 		time.Sleep(sector.Delay)
 	}
-	return page, met
+	return page, sector, met
 }
 
 // follow removes the sectors that a change has healed or freed.

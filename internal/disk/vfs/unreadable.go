@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
 	"slices"
 	"syscall"
 )
@@ -15,8 +16,13 @@ const PageBytes = 4096
 // PageOf returns the offset of the page that holds an offset.
 func PageOf(offset int64) int64 { return offset - offset%PageBytes }
 
+// linuxENODATA is how Linux reports a drive's medium error. ext4 turns it into EIO, but XFS and direct calls pass it on.
+const linuxENODATA = syscall.Errno(61)
+
 // IsUnreadable reports whether an error may come from a bad sector. A disk that has failed as a whole gives the same error.
-func IsUnreadable(err error) bool { return errors.Is(err, syscall.EIO) }
+func IsUnreadable(err error) bool {
+	return errors.Is(err, syscall.EIO) || runtime.GOOS == "linux" && errors.Is(err, linuxENODATA)
+}
 
 // A BadPage is a page of a file that a working disk has failed to read.
 type BadPage struct {
@@ -65,6 +71,12 @@ func WritePages(f File, p []byte, offset int64) error {
 func IsBadPage(f io.ReaderAt, offset int64) bool {
 	_, err := f.ReadAt(make([]byte, 1), PageOf(offset))
 	return IsUnreadable(err)
+}
+
+// IsAtBadBlock reports whether a bad sector explains why a write or a truncation has failed at an offset. A block of the file system may
+// have several pages. So at the end of a file, where nothing can be read, the page before the offset counts too.
+func IsAtBadBlock(f io.ReaderAt, offset int64) bool {
+	return IsBadPage(f, offset) || offset > 0 && offset%PageBytes == 0 && IsBadPage(f, offset-1)
 }
 
 // Uncache advises the system to drop a range of a file from memory, so that the next read shows what the disk has. A length of 0 means

@@ -3,8 +3,8 @@ package core
 import (
 	"errors"
 	"fmt"
-	"syscall"
 
+	"weed/internal/disk/vfs"
 	"weed/storage"
 )
 
@@ -27,5 +27,5 @@ var ErrGeneration = errors.New("the log is of another generation here: it was co
 
 // IsDamage reports whether an error of a read says that the disk has lost what it held.
 func IsDamage(err error) bool {
-	return errors.Is(err, storage.ErrCorrupt) || errors.Is(err, syscall.EIO)
+	return errors.Is(err, storage.ErrCorrupt) || vfs.IsUnreadable(err)
 }
