@@ -245,6 +245,41 @@ func TestMultipart(t *testing.T) {
 	x.left(0)
 }
 
+func TestReadOfManyPartsOutlivesItsObject(t *testing.T) {
+	x := start(t)
+	upload, err := x.Begin(ctx, "b", &objects.Object{Key: "film"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var refs []objects.PartRef
+	var want string
+	for number := 1; number <= objects.MaxParts; number += 9 { // more than one page of rows
+		content := fmt.Sprintf("part %d;", number)
+		refs, want = append(refs, objects.PartRef{Number: number, ETag: x.part("film", upload, number, content).ETag}), want+content
+	}
+	if _, err := x.Complete(ctx, "b", "film", upload, refs, objects.CompleteOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	o, download, err := x.Get(ctx, "b", "film", func(o *objects.Object) (int64, int64, error) { return 0, o.Size, nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	stored, err := x.Versions().Stored(ctx, "b", o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	x.put("film", "another film", objects.PutOptions{})
+	objectstest.Settle(t, x.disk, x.store)
+	for _, body := range []io.ReadCloser{download, stored} {
+		if got, err := io.ReadAll(body); errors.Join(err, body.Close()) != nil || string(got) != want {
+			t.Errorf("%d of %d bytes, %v", len(got), len(want), err)
+		}
+	}
+	if _, err := x.Versions().Stored(ctx, "b", o); !errors.Is(err, objects.ErrGone) {
+		t.Errorf("a read that begins too late: %v", err)
+	}
+}
+
 // readParts reads an object whose parts have more than six bytes each: as a whole, in ranges, and part by part.
 func (x *fixture) readParts(key, want string) {
 	x.t.Helper()

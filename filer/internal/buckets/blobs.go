@@ -25,7 +25,7 @@ type bucketBlobs struct{ service *Service }
 func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader, size int64) (*objects.Upload, error) {
 	in, err := b.service.Chunks.Write(ctx, r, size, b.placeOf(bucket, key), b.service.ChunkBytes, chunks.DefaultMime)
 	if errors.Is(err, buffers.ErrBusy) {
-		err = fmt.Errorf("%w: %w", objects.ErrBusy, err)
+		err = objects.ErrBusy
 	}
 	if err != nil {
 		return nil, err

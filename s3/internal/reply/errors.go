@@ -68,7 +68,7 @@ var kinds = []struct {
 	{objects.ErrPart, s3err.InvalidPart, ""},
 	{objects.ErrPartOrder, s3err.InvalidPartOrder, ""},
 	{objects.ErrTooLarge, s3err.MetadataTooLarge, ""},
-	{objects.ErrBusy, s3err.SlowDown, "too many uploads are in flight: try again in a moment"},
+	{objects.ErrBusy, s3err.SlowDown, "too many transfers are in flight: try again in a moment"},
 	{objects.ErrGone, s3err.InternalError, "a part of the object is missing: the server's log names it"},
 	{httprange.ErrUnsatisfiable, s3err.InvalidRange, ""},
 	{store.ErrConflict, s3err.OperationAborted, ""},
