@@ -13,6 +13,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/internal/http/httprange"
 	"weed/internal/http/httpx"
 )
 
@@ -180,6 +181,9 @@ func (v *fileVisit) download() error {
 	file, err := v.files.Open(v.ctx, targetOf(at), v.askedRange(), string(v.http.Request.Header.Peek("If-Range")))
 	if err != nil {
 		return errors.Join(err, v.files.Close())
+	}
+	if err := httprange.CheckLength(file.Size); err != nil {
+		return errors.Join(err, lastDownload{file, v.files}.Close())
 	}
 	v.relay(path.Base(at), file.Status, file.Header)
 	v.http.SetBodyStream(lastDownload{file, v.files}, int(file.Size))

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 
+	"weed/internal/http/httprange"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
 	"weed/internal/ops/gateway"
@@ -69,6 +70,9 @@ func downloadObject(p *place) error {
 	response, err := p.s3.Open(p.ctx, r) //nolint:bodyclose // the server closes the stream
 	if err != nil {
 		return err
+	}
+	if err := httprange.CheckLength(response.ContentLength); err != nil {
+		return errors.Join(err, response.Body.Close())
 	}
 	p.relay(nameOf(p.key), response.StatusCode, response.Header)
 	p.http.SetBodyStream(response.Body, int(response.ContentLength))

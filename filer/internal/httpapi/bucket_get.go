@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"maps"
@@ -135,7 +136,8 @@ func (c *bucketCall) getObject() error {
 			c.set("X-Amz-Version-Id", o.VersionID)
 		}
 		modified = unixSeconds(e.Mtime, c.api.Now())
-		return want.choose(c.call, o, modified)
+		start, length, err = want.choose(c.call, o, modified)
+		return start, length, cmp.Or(err, httprange.CheckLength(length))
 	}
 	var body io.ReadCloser
 	var err error

@@ -120,6 +120,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: imaging.ErrRequest, Status: http.StatusBadRequest},
 	{Kind: imaging.ErrLarge, Status: http.StatusUnprocessableEntity},
 	{Kind: imaging.ErrSlow, Status: http.StatusUnprocessableEntity},
+	{Kind: httprange.ErrTooLong, Status: http.StatusNotImplemented},
 	{Kind: imaging.ErrBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: errCoding, Status: http.StatusUnsupportedMediaType},
 	{Kind: errListing, Status: http.StatusForbidden},

@@ -189,6 +189,10 @@ func (r *call) send(s *shown, ranges []httprange.Range) error {
 		several = &httprange.Multipart{Boundary: httprange.NewBoundary(), ContentType: s.mime, Size: s.size, Ranges: ranges}
 		length = several.Length()
 	}
+	if err := httprange.CheckLength(length); err != nil {
+		s.end()
+		return err
+	}
 	if r.method == http.MethodHead || length == 0 {
 		s.end()
 		r.http.Response.SkipBody = true

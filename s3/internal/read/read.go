@@ -3,6 +3,7 @@
 package read
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"net/http"
@@ -39,7 +40,7 @@ func Open(ctx context.Context, buckets *objects.Buckets, q *Query) (content Cont
 		if err = q.Check(o); err == nil {
 			content.Range, content.partial, err = q.choose(o)
 		}
-		return content.Start, content.Length, err
+		return content.Start, content.Length, cmp.Or(err, httprange.CheckLength(content.Length))
 	}
 	if !q.HeadOnly {
 		content.Object, content.body, err = buckets.Versions().Get(ctx, q.Bucket, q.Key, q.VersionID, choose)

@@ -59,6 +59,7 @@ var kinds = []struct {
 	{sse.ErrCustomerKeyWrong, s3err.AccessDenied, ownText},
 	{sse.ErrNoKey, s3err.KMSNotFound, ownText},
 	{sse.ErrDeleting, s3err.KMSDisabled, ownText},
+	{httprange.ErrTooLong, s3err.NotImplemented, ownText},
 	{sse.ErrNoSecret, s3err.NotImplemented, ownText},
 	{sse.ErrSecret, s3err.InternalError, sse.ErrSecret.Error()},
 	{sse.ErrDamaged, s3err.InternalError, "encrypted data is damaged: the server's log says more"},

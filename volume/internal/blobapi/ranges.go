@@ -10,7 +10,7 @@ import (
 )
 
 // writeRanges sends several ranges as multipart/byteranges. Content-Type must be set to the type of the content.
-func (c *content) writeRanges(ctx *fasthttp.RequestCtx, ranges []httprange.Range) {
+func (c *content) writeRanges(ctx *fasthttp.RequestCtx, ranges []httprange.Range) error {
 	h := &ctx.Response.Header
 	m := &httprange.Multipart{
 		Boundary:    httprange.NewBoundary(),
@@ -18,8 +18,12 @@ func (c *content) writeRanges(ctx *fasthttp.RequestCtx, ranges []httprange.Range
 		Size:        c.size,
 		Ranges:      ranges,
 	}
+	if err := httprange.CheckLength(m.Length()); err != nil {
+		return err
+	}
 	h.SetContentTypeBytes(m.AppendContentType(nil))
 	ctx.Response.SetBodyStream(c.detach().rangesBody(m), int(m.Length()))
+	return nil
 }
 
 // rangesBody streams the ranges of m.

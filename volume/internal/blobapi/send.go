@@ -191,7 +191,9 @@ func (s *Handler) sendBody(ctx *fasthttp.RequestCtx, p *blob.Path, c *content, c
 		ctx.SetStatusCode(fasthttp.StatusPartialContent)
 		h.SetCanonical(headerContentRange, httprange.AppendContentRange(nil, ranges[0], c.size))
 	default:
-		c.writeRanges(ctx, ranges)
+		if err := c.writeRanges(ctx, ranges); err != nil {
+			return err
+		}
 		ctx.SetStatusCode(fasthttp.StatusPartialContent)
 	}
 	if coded {
@@ -260,6 +262,9 @@ func appendName(dst []byte, ctx *fasthttp.RequestCtx, p *blob.Path, n *storage.N
 
 // write sets length bytes from start on as the response body.
 func (c *content) write(ctx *fasthttp.RequestCtx, start, length int64) error {
+	if err := httprange.CheckLength(length); err != nil {
+		return err
+	}
 	if ctx.IsHead() {
 		ctx.Response.SkipBody = true
 		ctx.Response.Header.SetContentLength(int(length))

@@ -91,6 +91,7 @@ var Table = httpx.ErrorTable{
 	{Kind: imaging.ErrRequest, Status: fasthttp.StatusBadRequest},
 	{Kind: imaging.ErrLarge, Status: fasthttp.StatusUnprocessableEntity},
 	{Kind: imaging.ErrSlow, Status: fasthttp.StatusUnprocessableEntity},
+	{Kind: httprange.ErrTooLong, Status: fasthttp.StatusNotImplemented},
 	{Kind: imaging.ErrBusy, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: ErrTooLarge, Status: fasthttp.StatusRequestEntityTooLarge},
 	{Kind: upload.ErrMalformed, Status: fasthttp.StatusBadRequest},
