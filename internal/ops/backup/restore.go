@@ -88,7 +88,7 @@ func (s *Source) beginLoad(ctx context.Context, names *repo.Names, into raw.Stor
 	return err
 }
 
-// load writes the rows of the wanted tables into a store, after beginLoad.
+// load writes the rows of the wanted tables into a store, after beginLoad. endLoad follows.
 func (s *Source) load(ctx context.Context, names *repo.Names, into raw.Store, wanted func(kv.Table) bool) error {
 	rows, err := s.Repo.ReadLayers(ctx, names.Layers)
 	if err != nil {
@@ -116,9 +116,12 @@ func (s *Source) load(ctx context.Context, names *repo.Names, into raw.Store, wa
 	if err = cmp.Or(err, rows.Err); err == nil {
 		err = l.flush(ctx)
 	}
-	if err == nil {
-		_, err = into.Raw(ctx, raw.Request{Op: raw.EndLoad})
-	}
+	return err
+}
+
+// endLoad completes a store. It can't be loaded again afterwards.
+func endLoad(ctx context.Context, into raw.Store) error {
+	_, err := into.Raw(ctx, raw.Request{Op: raw.EndLoad})
 	return err
 }
 

@@ -41,14 +41,22 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	for _, v := range present {
 		m.Skip(v.Length())
 	}
-	f := &filler{masters: c.Client, shape: sh, warn: s.warn, send: func(ctx context.Context, v *repo.Volume, server string) error {
-		return s.sendVolume(ctx, c, v, sh.placement(v), server, m)
-	}}
+	f := &filler{masters: c.Client, copies: restoredCopies{c}, shape: sh, warn: s.warn}
+	f.send = func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error {
+		return s.sendVolume(ctx, c, v, p, server, m)
+	}
 	if err := f.run(ctx, present, missing); err != nil {
 		return err
 	}
 	if store != nil {
 		if err := s.load(ctx, &s.Point.Stores[0], store, allTables); err != nil {
+			return err
+		}
+		// The names may have taken hours. Until the load has ended, a restore that fails can be repeated.
+		if err := f.confirm(ctx); err != nil {
+			return err
+		}
+		if err := endLoad(ctx, store); err != nil {
 			return err
 		}
 	}
@@ -113,7 +121,7 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 		}
 		same := begun && was != nil && was.Collection == v.Collection
 		if same && int64(v.Size()) < was.Length() {
-			if same, err = c.hasHeld(ctx, v, was.Length()); err != nil {
+			if same, err = c.mayBeWhole(ctx, v, was); err != nil {
 				return nil, nil, err
 			}
 		}
@@ -140,15 +148,19 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 // minSkippedVolumes is less than any restore skips.
 const minSkippedVolumes = 1 << 15
 
-// hasHeld reports whether so many bytes were ever written to a volume. Its size does not show that, because an encoding or a vacuum
-// compacts it. A volume with fewer bytes is of an earlier point.
-func (c *Cluster) hasHeld(ctx context.Context, v *client.Volume, bytes int64) (bool, error) {
-	if v.Primary == "" {
-		return false, remote.NotYet(fmt.Errorf("volume %d has no copy that responds: check weed status, and repeat the command", v.ID))
+// mayBeWhole reports whether a volume that is smaller than the saved volume was only compacted, or is lost and has to be sent again.
+// Otherwise it is of an earlier point.
+func (c *Cluster) mayBeWhole(ctx context.Context, v *client.Volume, saved *repo.Volume) (bool, error) {
+	// The orphan replicas of a volume in trouble are unfinished copies, and prove nothing.
+	i := slices.IndexFunc(v.Copies, func(at client.VolumeCopy) bool { return !at.Stray || v.Reason == "" })
+	if i < 0 {
+		return true, nil
 	}
-	var log wire.OrphanLog
-	err := c.Client.GetJSON(ctx, v.Primary, fmt.Sprint(wire.PathOrphan, "?volumeId=", v.ID), &log)
-	return log.Length >= bytes, err
+	length, err := c.lengthOn(ctx, v.Copies[i].Server, v.ID)
+	if err != nil && !remote.IsDenied(err) {
+		err = remote.NotYet(fmt.Errorf("the copy of volume %d does not respond (%v): %s", v.ID, err, repeatAdvice))
+	}
+	return !isShort(saved, length), err
 }
 
 // isArriving reports whether a server has a volume that the masters did not list.
@@ -235,8 +247,13 @@ func (s *Source) sendVolume(ctx context.Context, c *Cluster, v *repo.Volume, p b
 	}
 	err = c.Send(ctx, remote.Request{Method: http.MethodPost, Server: server, Path: wire.PathVolumeImport, Body: log, Bytes: v.Length(),
 		Query: url.Values{"volumeId": {fmt.Sprint(v.ID)}, "collection": {v.Collection}, "damaged": {strconv.FormatBool(v.Damage != 0)}}}, nil)
-	if err != nil {
-		return log.Explain(fmt.Errorf("restore volume %d: %w", v.ID, err))
+	if err == nil {
+		return nil
 	}
-	return nil
+	err = fmt.Errorf("restore volume %d: %w", v.ID, err)
+	// A server with a conflict has a copy of the volume that it has not reported.
+	if status := remote.StatusOf(err); ctx.Err() == nil && (remote.IsPassing(err) || status >= 500 || status == http.StatusConflict) {
+		err = serverError{err}
+	}
+	return log.Explain(err)
 }

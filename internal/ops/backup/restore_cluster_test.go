@@ -75,3 +75,48 @@ func TestRestoreContinuesBesideVolumesThatWereCreatedInAdvance(t *testing.T) {
 		}
 	}
 }
+
+// clusterWithCopy has a copy of volume 1, whose file has sizeBytes, and to which logBytes were written. It counts the deletions.
+func clusterWithCopy(t *testing.T, sizeBytes, logBytes int64) (c *Cluster, deletions *atomic.Int32) {
+	deletions = new(atomic.Int32)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case wire.PathRecords:
+			_ = json.NewEncoder(w).Encode(wire.Records{Cluster: "new", LastVolumeID: 1 + minSkippedVolumes})
+		case wire.PathOrphan:
+			_ = json.NewEncoder(w).Encode(wire.OrphanLog{Length: logBytes})
+		case wire.PathVolumeDelete:
+			deletions.Add(1)
+		default:
+			fmt.Fprintf(w, `{"Volumes":{"DataCenters":{"d":{"r":{%q:[{"Id":1,"Size":%d,"Primary":%[1]q,"Members":[%[1]q]}]}}}}}`, r.Host, sizeBytes)
+		}
+	}))
+	t.Cleanup(server.Close)
+	c, err := Connect(client.Config{Masters: []string{server.Listener.Addr().String()}})
+	check(t, err)
+	t.Cleanup(func() { _ = c.Close() })
+	return c, deletions
+}
+
+func TestResumedRestoreRefusesAShorterVolume(t *testing.T) {
+	source := Source{Point: &repo.Point{Masters: wire.Records{Cluster: "old", LastVolumeID: 1}, Volumes: []repo.Volume{{ID: 1, Log: repo.Chain{Bytes: 800}}}}}
+	for logBytes, continues := range map[int64]bool{792: false, 800: true} {
+		c, _ := clusterWithCopy(t, 400, logBytes)
+		if present, _, err := source.findVolumes(t.Context(), c); (err == nil) != continues || (len(present) == 1) != continues {
+			t.Errorf("a log of %d bytes: %d volumes are present, %v", logBytes, len(present), err)
+		}
+	}
+}
+
+func TestRestoreDiscardsNoCopyWithNewerWrites(t *testing.T) {
+	for _, c := range []struct {
+		sizeBytes, logBytes int64
+		deletions           int32
+	}{{800, 800, 1}, {808, 808, 0}, {400, 808, 0}} {
+		cluster, deletions := clusterWithCopy(t, c.sizeBytes, c.logBytes)
+		_, err := restoredCopies{cluster}.discard(t.Context(), &repo.Volume{ID: 1, Log: repo.Chain{Bytes: 800}})
+		if deletions.Load() != c.deletions || (err == nil) != (c.deletions == 1) {
+			t.Errorf("%+v: %d deletions, %v", c, deletions.Load(), err)
+		}
+	}
+}

@@ -174,6 +174,9 @@ func (s *Source) writeStore(ctx context.Context, dir string, names *repo.Names, 
 	if err = s.beginLoad(ctx, names, store); err == nil {
 		err = s.load(ctx, names, store, wanted)
 	}
+	if err == nil {
+		err = endLoad(ctx, store)
+	}
 	return errors.Join(err, store.Close())
 }
 

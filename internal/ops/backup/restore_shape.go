@@ -22,6 +22,7 @@ type masters interface {
 	RestoreRecords(ctx context.Context, old *wire.Records) error
 	ReplicateAll(ctx context.Context) (client.Backlog, error)
 	Erasure(ctx context.Context, id uint32) (client.ErasureStatus, error)
+	AdoptVolume(ctx context.Context, id uint32, server string) (client.Copying, error)
 	SetVolumeErasure(ctx context.Context, id uint32, policy string) error
 }
 

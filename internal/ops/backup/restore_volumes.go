@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/blob"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/remote"
 	"weed/internal/task/pause"
@@ -34,6 +35,7 @@ const (
 	adopting phase = iota // a server has it, and the masters do not know it yet
 	copying
 	encoding
+	confirming // it has settled before, and has to be readable at the end
 	settled
 )
 
@@ -42,15 +44,20 @@ type flight struct {
 	*repo.Volume
 	phase  phase
 	status client.ErasureVolume // the last one
+
+	sentTo   string // the server that has got it, until the masters have adopted it; "" after an interruption
+	probedAt time.Time
+	lostAt   time.Time // since when no probe has found a copy
 }
 
 // A filler brings volumes into a cluster. Copies take more space than shards, so it sends only as many volumes as have space for both,
 // and sends the next volumes when those are encoded. It keeps no state that the masters do not have, so another filler can continue.
 type filler struct {
 	masters masters
+	copies  copies
 	shape   *shape
-	// send gives a volume to a server.
-	send func(ctx context.Context, v *repo.Volume, server string) error
+	// send gives a volume to a server. A failure of that server is a serverError.
+	send func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error
 	warn func(format string, args ...any)
 
 	waiting  []*repo.Volume // the largest first, because the last volumes find the least free space
@@ -59,12 +66,16 @@ type filler struct {
 	movedAt  time.Time // when any volume last made progress
 	askedAt  time.Time // when the masters were last asked for missing copies
 	noCopies []client.StuckVolume
+
+	sent     int                  // volumes
+	failures map[uint32]int       // by volume
+	failedAt map[string]time.Time // by server
 }
 
 // run sends some volumes. present are those that an interrupted restore has sent. It returns when all have their final form, or when the
-// masters can't give it to them.
+// masters can't give it to them. In both cases all volumes can be read.
 func (f *filler) run(ctx context.Context, present, missing []*repo.Volume) error {
-	f.waiting, f.movedAt = slices.Clone(missing), time.Now()
+	f.waiting, f.failures, f.failedAt = slices.Clone(missing), map[uint32]int{}, map[string]time.Time{}
 	slices.SortStableFunc(f.waiting, func(a, b *repo.Volume) int { return cmp.Compare(b.Length(), a.Length()) })
 	for _, v := range slices.Concat(present, missing) {
 		f.window = max(f.window, fullInFlight*v.Length())
@@ -72,7 +83,15 @@ func (f *filler) run(ctx context.Context, present, missing []*repo.Volume) error
 	for _, v := range present {
 		f.flights = append(f.flights, &flight{Volume: v})
 	}
-	for {
+	if err := f.fill(ctx); err != nil {
+		return err
+	}
+	return f.confirm(ctx)
+}
+
+// fill returns when no volume waits or is in flight.
+func (f *filler) fill(ctx context.Context) error {
+	for f.movedAt = time.Now(); ; {
 		if err := persist(ctx, func() error { return f.look(ctx) }); err != nil || len(f.flights)+len(f.waiting) == 0 {
 			return err
 		}
@@ -96,8 +115,14 @@ func (f *filler) run(ctx context.Context, present, missing []*repo.Volume) error
 func (f *filler) look(ctx context.Context) (err error) {
 	lacking, moved := false, false
 	for _, one := range f.flights {
+		if one.phase == settled { // in a call that has failed later
+			continue
+		}
 		before := *one
 		if err := f.advance(ctx, one); err != nil {
+			return err
+		}
+		if err := f.watch(ctx, one); err != nil {
 			return err
 		}
 		changed := one.phase != before.phase || one.status.Margin != before.status.Margin
@@ -124,6 +149,9 @@ func (f *filler) look(ctx context.Context) (err error) {
 func (f *filler) advance(ctx context.Context, one *flight) error {
 	all, err := f.masters.Erasure(ctx, one.ID)
 	if errors.Is(err, client.ErrNotFound) || err == nil && len(all.Volumes) == 0 {
+		if one.phase != adopting && !one.lostAt.IsZero() {
+			return fmt.Errorf("volume %d was lost and given up, and its id can't be used again: restore into a new cluster", one.ID)
+		}
 		if one.phase != adopting { // all its blobs have expired
 			one.phase = settled
 		}
@@ -131,7 +159,10 @@ func (f *filler) advance(ctx context.Context, one *flight) error {
 	} else if err != nil {
 		return err
 	}
-	one.status = all.Volumes[0]
+	// The record of a volume that is sent again still names the lost copy.
+	if one.status = all.Volumes[0]; one.phase == confirming || one.phase == adopting && one.status.Margin < 0 {
+		return nil
+	}
 	if one.phase == adopting {
 		// The volume's own policy comes before its copies, because the masters encode a full volume as soon as it has them.
 		if own := f.shape.ownPolicy(one.Volume); own != "" && one.status.Wish != own {
@@ -140,7 +171,7 @@ func (f *filler) advance(ctx context.Context, one *flight) error {
 				return err
 			}
 		}
-		one.phase = copying
+		one.phase, one.sentTo = copying, ""
 	}
 	switch whole := one.status.Margin >= f.shape.placement(one.Volume).Copies()-1; {
 	case one.status.State == client.ErasureCoded, !isCopied(one.Volume):
@@ -203,14 +234,36 @@ func (f *filler) sendNext(ctx context.Context) (sent bool, err error) {
 	if to == nil || !f.admits(v) {
 		return false, nil
 	}
-	err = f.send(ctx, v, to.Address)
-	if remote.StatusOf(err) == http.StatusInsufficientStorage { // the heartbeat was stale
-		return false, nil
+	p, err := f.placement(ctx, v)
+	if err != nil {
+		return false, err
 	}
-	if err == nil {
-		f.waiting, f.flights = f.waiting[1:], append(f.flights, &flight{Volume: v})
+	switch err = f.sendWatched(ctx, v, p, to); {
+	case remote.StatusOf(err) == http.StatusInsufficientStorage: // the heartbeat was stale
+		return false, nil
+	case errors.As(err, new(serverError)):
+		f.failedAt[to.Address] = time.Now()
+		return false, f.noteFailure(v, err)
+	case err == nil:
+		f.waiting, f.flights = f.waiting[1:], append(f.flights, &flight{Volume: v, sentTo: to.Address, probedAt: time.Now()})
+		f.sent++
 	}
 	return err == nil, err
+}
+
+// placement returns the replication with which a volume is sent.
+func (f *filler) placement(ctx context.Context, v *repo.Volume) (p blob.Placement, err error) {
+	known := false
+	if f.failures[v.ID] > 0 {
+		err = persist(ctx, func() (err error) {
+			p, known, err = f.copies.recorded(ctx, v)
+			return err
+		})
+	}
+	if !known {
+		p = f.shape.placement(v)
+	}
+	return p, err
 }
 
 // bestDisk returns the largest of a figure among the disks of a server.
@@ -231,6 +284,9 @@ func reservedBytes(d *wire.Disk) uint64 { return max(d.CopyBytes, d.SpareBytes) 
 // emptiest returns the server with the most free space among those that can take a volume, or nil.
 func (f *filler) emptiest(v *repo.Volume) (best *wire.ServerOverview) {
 	for _, s := range takers(&f.shape.Overview) {
+		if time.Since(f.failedAt[s.Address]) < avoidFor {
+			continue
+		}
 		spare := bestDisk(s, spareBytes)
 		if s.FreeSlots > 0 && spare >= uint64(v.Length()) && (best == nil || spare > bestDisk(best, spareBytes)) {
 			best = s
@@ -273,10 +329,12 @@ func (f *filler) giveUp(ctx context.Context) error {
 		return f.noSpace()
 	}
 	for _, one := range f.flights {
-		switch one.phase {
-		case adopting:
-			return fmt.Errorf("the masters have not adopted the restored volume %d: check weed status, and repeat the command", one.ID)
-		case copying:
+		switch {
+		case one.phase == confirming, one.status.Margin < 0, !one.lostAt.IsZero():
+			return fmt.Errorf("the restored volume %d can't be read: %s", one.ID, repeatAdvice)
+		case one.phase == adopting:
+			return fmt.Errorf("the masters have not adopted the restored volume %d: %s", one.ID, repeatAdvice)
+		case one.phase == copying:
 			reason := "weed status says why"
 			if i := slices.IndexFunc(f.noCopies, func(s client.StuckVolume) bool { return s.VolumeID == one.ID }); i >= 0 {
 				reason = f.noCopies[i].Reason

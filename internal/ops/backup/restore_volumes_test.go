@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 
@@ -33,6 +34,11 @@ type simulatedMasters struct {
 	noCopies bool // no server may take a copy
 	sends    int  // that still succeed
 	ranOut   bool // a step has found no space
+
+	// beforeSend may break something, or fail the transfer.
+	beforeSend func(ctx context.Context, id uint32, disk int) error
+	dead       map[int]bool
+	mu         sync.Mutex // a transfer is watched through Overview, beside kill
 }
 
 type simulatedVolume struct {
@@ -42,6 +48,8 @@ type simulatedVolume struct {
 	adopted bool
 	coded   bool
 	wish    string
+	orphan  []int // the disk that has got the volume again
+	unready bool
 }
 
 // newSimulatedMasters returns disks of 160 MiB, and a point of a store with -survive=2 that has volumes of 9 MiB.
@@ -61,6 +69,7 @@ func (m *simulatedMasters) dataShards() int64 { return int64(len(m.free) - m.los
 
 func (m *simulatedMasters) step(v *simulatedVolume) {
 	switch {
+	case len(v.copies) == 0:
 	case !v.adopted:
 		v.adopted = true
 	case len(v.copies) < v.wanted && m.hurried && !m.noCopies:
@@ -87,6 +96,8 @@ func (m *simulatedMasters) step(v *simulatedVolume) {
 }
 
 func (m *simulatedMasters) Overview(context.Context) (wire.Overview, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(m.volumes)) {
 		m.step(m.volumes[id])
 	}
@@ -101,6 +112,9 @@ func (m *simulatedMasters) Overview(context.Context) (wire.Overview, error) {
 	for disk, free := range m.free {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: fmt.Sprint("disk:", disk), FreeSlots: 1,
 			Disks: []wire.Disk{{Dir: fmt.Sprint(disk), SpareBytes: uint64(max(free, 0)), TotalBytes: 160 * mib}}})
+		if m.dead[disk] {
+			o.Servers[disk].DownSince = 1
+		}
 	}
 	return o, nil
 }
@@ -170,13 +184,22 @@ func (m *simulatedMasters) restore(ctx context.Context) error {
 	if err = cmp.Or(err, m.source.awaitSpace(ctx, m, sh, missing)); err != nil {
 		return err
 	}
-	f := &filler{masters: m, shape: sh, warn: m.source.warn, send: func(_ context.Context, v *repo.Volume, server string) error {
+	f := &filler{masters: m, copies: m, shape: sh, warn: m.source.warn, send: func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error {
 		if m.sends--; m.sends < 0 {
 			return errInterrupted
 		}
 		disk := int(server[len(server)-1] - '0')
+		if m.beforeSend != nil {
+			if err := m.beforeSend(ctx, v.ID, disk); err != nil {
+				return err
+			}
+		}
 		m.free[disk] -= v.Length()
-		m.volumes[v.ID] = &simulatedVolume{bytes: v.Length(), wanted: sh.placement(v).Copies(), copies: []int{disk}, wish: policyInherit}
+		if old := m.volumes[v.ID]; old != nil && old.adopted {
+			old.orphan = []int{disk}
+			return nil
+		}
+		m.volumes[v.ID] = &simulatedVolume{bytes: v.Length(), wanted: p.Copies(), copies: []int{disk}, wish: policyInherit}
 		return nil
 	}}
 	return f.run(ctx, present, missing)

@@ -52,6 +52,12 @@ func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter server is missing: give the host:port of the server with the copy")
 		return
 	}
+	// A replication job whose source is lost must not hold this up. That job goes on from the adopted copy.
+	if h.Term.Deserted(v) && h.Repair.Copies.Of(v.ID) != nil {
+		done, err := h.Reconcile.AdoptStray(v, string(server))
+		h.answerProgress(ctx, repair.Progress{VolumeID: v.ID, To: h.Term.AddressOf(server), Done: done}, err)
+		return
+	}
 	h.answerJob(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
 }
 

@@ -248,6 +248,9 @@ func (rp *Controller) advance(c *Job) (over bool, err error) {
 		case !isMember && (canceled || c.Why.needless(v) || rp.isGone(c) || c.Why == ForReturn && rp.term.Deserted(v)):
 			rp.abandon(c)
 			return true, nil
+		case !isMember && c.from == "" && rp.term.Deserted(v) && !rp.term.HasCopy(v.ID, string(c.To)):
+			// Nothing is left to copy from. The job would keep other volumes waiting, and its empty copy would be in the way of a restore.
+			return true, nil
 		case !isMember:
 			err = rp.bring(c, v)
 		case c.from == "":
