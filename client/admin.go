@@ -49,6 +49,8 @@ type VolumeCopy struct {
 	ShardedBytes uint64 `json:"shardedBytes,omitempty"`
 	// LostEnd says that the log of the copy is shorter than what was acknowledged.
 	LostEnd bool `json:"lostEnd,omitempty"`
+	// UnknownWrites says that damage hides which blobs some acknowledged writes have created, replaced or deleted.
+	UnknownWrites bool `json:"unknownWrites,omitempty"`
 }
 
 // DiskBytes returns what the copy takes on its server, without shards.
@@ -198,7 +200,7 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 	at.SizeBytes, at.ShardedBytes, at.FileCount = r.SizeBytes, r.ShardedBytes, r.FileCount
 	at.DeleteCount, at.DeletedByteCount = r.DeleteCount, r.DeletedByteCount
 	at.ReadOnly, at.ReadOnlyReason, at.LostEnd = r.ReadOnly, r.ReadOnlyReason, r.Causes().Has(wire.ReadOnlyLostEnd)
-	at.ModifiedAtSecond = r.ModifiedAtSecond
+	at.ModifiedAtSecond, at.UnknownWrites = r.ModifiedAtSecond, r.Causes().Has(wire.ReadOnlyUnknownWrites)
 	at.Stray = !slices.Contains(r.Members, at.Server)
 	if at.Stray {
 		at.Reason = r.Reason

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"weed/internal/wire"
 )
@@ -17,6 +18,18 @@ func (c *Client) GiveUpLost(ctx context.Context, server string, id uint32) (blob
 // GiveUpDamaged is GiveUpLost for the blobs that are damaged on every member of a volume.
 func (c *Client) GiveUpDamaged(ctx context.Context, server string, id uint32) (blobs int64, err error) {
 	return c.giveUpBlobs(ctx, server, id, wire.StepGiveUpDamaged)
+}
+
+// HasUnknownWrites reports whether all members that are up have UnknownWrites, and at least one is up.
+func (v *Volume) HasUnknownWrites() bool {
+	members := slices.DeleteFunc(slices.Clone(v.Copies), func(at VolumeCopy) bool { return at.Stray })
+	return len(members) > 0 && !slices.ContainsFunc(members, func(at VolumeCopy) bool { return !at.UnknownWrites })
+}
+
+// GiveUpUnknownWrites is GiveUpDamaged that also accepts the loss of the unknown writes of an only copy. The volume then takes writes
+// again. It may serve blobs that those writes had replaced or deleted.
+func (c *Client) GiveUpUnknownWrites(ctx context.Context, server string, id uint32) (blobs int64, err error) {
+	return c.giveUpBlobs(ctx, server, id, wire.StepGiveUpUnknown)
 }
 
 func (c *Client) giveUpBlobs(ctx context.Context, server string, id uint32, step wire.ErasureStep) (blobs int64, err error) {

@@ -192,17 +192,25 @@ func (s *Set) Move(ctx context.Context, v *Volume, dir int, own storage.Identity
 
 // MoveWith is Move with storage.Move.FillFrom, unless others is nil.
 func (s *Set) MoveWith(ctx context.Context, v *Volume, dir int, own storage.Identity, others io.ReaderAt) error {
+	return s.move(ctx, v, func() (*storage.Move, error) {
+		move, err := s.BeginMove(v.Volume, dir, own)
+		if err == nil && others != nil {
+			move.FillFrom(others)
+		}
+		return move, err
+	}, (*storage.Move).Finish)
+}
+
+// move carries out the move that begin returns. It calls finish when the volume's writer has ended.
+func (s *Set) move(ctx context.Context, v *Volume, begin func() (*storage.Move, error), finish func(*storage.Move) (*storage.Volume, error)) error {
 	done, ok := s.beginRewrite(v)
 	if !ok {
 		return fmt.Errorf("volume %d: %w", v.ID(), storage.ErrCompacting)
 	}
 	defer done()
-	move, err := s.BeginMove(v.Volume, dir, own)
+	move, err := begin()
 	if err != nil {
 		return fmt.Errorf("volume %d: %w", v.ID(), err)
-	}
-	if others != nil {
-		move.FillFrom(others)
 	}
 	turn := func(dir string, bytes int) error {
 		if s.cfg.MoveTurn == nil {
@@ -219,7 +227,7 @@ func (s *Set) MoveWith(ctx context.Context, v *Volume, dir int, own storage.Iden
 	if err == nil {
 		// To its group the copy is only slow for now. If it ended its promises, reads on the other copies would wait until it is left out.
 		v.movingUntil.Store(int64(s.now() + s.cfg.GiveUp))
-		_, err = s.reopen(v.ID(), func(now *Volume) bool { return now == v }, func(blob.VolumeID) (*storage.Volume, error) { return move.Finish() })
+		_, err = s.reopen(v.ID(), func(now *Volume) bool { return now == v }, func(blob.VolumeID) (*storage.Volume, error) { return finish(move) })
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("volume %d: %w", v.ID(), err), move.Abort())

@@ -64,6 +64,9 @@ func lacksOf(v *client.Volume) (lacks []string) {
 		if lostEnd(v, at.Server) {
 			lacks = append(lacks, "the end of its log on "+at.Server)
 		}
+		if at.UnknownWrites && !at.Stray {
+			lacks = append(lacks, "some unknown writes on "+at.Server)
+		}
 	}
 	if missing := wanted(v) - copiesOf(v); missing > 0 {
 		lacks = append(lacks, fmt.Sprintf("%d of its %d copies", missing, wanted(v)))

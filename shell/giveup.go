@@ -133,6 +133,7 @@ func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 	} else if len(c.locked) > 0 {
 		plan += ". That may include locked versions"
 	}
+	plan += c.damage.warning()
 	list, err := e.disks(ctx)
 	for _, d := range list.Disks {
 		// A disk that still serves volumes has data that is not lost, and that is not in the list.

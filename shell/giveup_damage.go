@@ -24,7 +24,7 @@ func (l *lostToDamage) find(ctx context.Context, e *Env, s *survey, volumes []cl
 	l.unchecked = check.report.Unchecked
 	for i := range volumes {
 		v := &volumes[i]
-		if !check.knownDamage[v.ID] || isLost(v) {
+		if !check.knownDamage[v.ID] && !v.HasUnknownWrites() || isLost(v) {
 			continue
 		}
 		fmt.Fprintf(e.Err, "Reading volume %d, which has damage.\n", v.ID)
@@ -37,7 +37,7 @@ func (l *lostToDamage) find(ctx context.Context, e *Env, s *survey, volumes []cl
 				l.unchecked = append(l.unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
 			}
 		}
-		if lost := lostIn(&read); len(lost) > 0 {
+		if lost := lostIn(&read); len(lost) > 0 || v.HasUnknownWrites() {
 			l.volumes, l.blobs = append(l.volumes, *v), append(l.blobs, lost...)
 		}
 	}
@@ -61,9 +61,31 @@ func withoutCookie(fid string) blob.FileID {
 	return blob.FileID{Volume: parsed.Volume, Key: parsed.Key}
 }
 
+const staleWarning = "Older versions of blobs, and deleted blobs, may be served"
+
+// warning returns what the question has to say about unknown writes.
+func (l *lostToDamage) warning() string {
+	var ids []string
+	for i := range l.volumes {
+		if v := &l.volumes[i]; v.HasUnknownWrites() {
+			ids = append(ids, fmt.Sprint(v.ID))
+		}
+	}
+	if len(ids) == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". It gives up the unknown writes of %s (%s). %s there", count(len(ids), "volume"), someOf(ids), staleWarning)
+}
+
 func giveUpDamaged(ctx context.Context, e *Env, v *client.Volume) error {
-	blobs, err := e.Client.GiveUpDamaged(ctx, v.Primary, v.ID)
-	if err == nil && blobs == 0 {
+	giveUp := e.Client.GiveUpDamaged
+	if v.HasUnknownWrites() {
+		giveUp = e.Client.GiveUpUnknownWrites
+	}
+	blobs, err := giveUp(ctx, v.Primary, v.ID)
+	if err == nil && v.HasUnknownWrites() {
+		fmt.Fprintf(e.Out, "The unknown writes of volume %d are given up. %s.\n", v.ID, staleWarning)
+	} else if err == nil && blobs == 0 {
 		return fmt.Errorf("the lost blobs of volume %d were deleted meanwhile, or a copy could not be asked: run the command again", v.ID)
 	}
 	if blobs > 0 {

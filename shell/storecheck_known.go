@@ -52,8 +52,8 @@ func (c *storeCheck) rereads(v *client.Volume) bool {
 
 // noteHarmlessDamage follows a read of a volume in which all blobs were intact.
 func (c *storeCheck) noteHarmlessDamage(v *client.Volume) {
-	// A log that has lost its end does not list the lost blobs, so its damage is not harmless.
-	if !c.knownDamage[v.ID] || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.LostEnd }) {
+	// A log that has lost its end, or has unknown writes, does not list the lost blobs, so its damage is not harmless.
+	if !c.knownDamage[v.ID] || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.LostEnd || at.UnknownWrites }) {
 		return
 	}
 	script := fmt.Sprintf("volume.vacuum -volumeId=%d -garbageThreshold=0; volume.check -scrub %[1]d", v.ID)

@@ -223,7 +223,6 @@ func TestFlippedBit(t *testing.T) {
 						case last && !state.mark: // looks like a write that was torn
 							want.keys[r.Key], want.damaged, want.length = gone, false, r.Offset
 						case lengthLost:
-							want.keys[r.Key] = gone
 							if target == 2 {
 								// The tombstone behind it can't be told from content, as it has no data: the deleted
 								// blob shows, in a volume that is read-only and asks to be replaced.

@@ -26,6 +26,9 @@ func (v *Volume) absent(key blob.Key) error {
 			return &CorruptError{Path: v.base + ".dat", Offset: int64(loc.Offset) * record.Alignment, Reason: "the file has lost its end, with this needle"}
 		}
 	}
+	if offset, ok := v.FirstUnknownWrite(); ok {
+		return &CorruptError{Path: v.base + ".dat", Offset: offset, Reason: "the writes there are unknown, and this blob may be among them"}
+	}
 	return ErrNotFound
 }
 

@@ -41,10 +41,11 @@ func (v *Volume) Latest(from int64, each func(Latest) bool) error {
 	c := v.content.Load()
 	for at, end := max(from, v.superblock.Length()), v.SizeBytes(); at < end; {
 		l, err := v.latestAt(c, at)
-		if err != nil {
+		offset, _, live := c.find(l.Key)
+		// A lost record has no fields to read. That does not matter once its blob is deleted or replaced.
+		if err != nil && (!errors.Is(err, ErrCorrupt) || l.Length == 0 || live && offset == at || !v.isMarkedAt(c, at)) {
 			return err
 		}
-		offset, _, live := c.find(l.Key)
 		l.Deleted = !live && l.Deleted
 		if (l.Deleted || live && offset == at) && !each(l) {
 			return nil
@@ -52,6 +53,11 @@ func (v *Volume) Latest(from int64, each func(Latest) bool) error {
 		at += l.Length
 	}
 	return nil
+}
+
+func (v *Volume) isMarkedAt(c *content, at int64) bool {
+	var b [record.MarkSize]byte
+	return record.ReadFull(c.dat, b[:], at) == nil && record.IsMarked(v.superblock.Version, b[:])
 }
 
 // latestAt describes the record at an offset. It takes one of size 0 for a tombstone.

@@ -34,6 +34,7 @@ type Move struct {
 	to      Files
 	copied  int64     // up to this offset of the log's file, as a plain copy has it
 	marked  *suspects // the records that were copied as lost
+	gaps    []gap     // see AcceptGaps
 }
 
 const moveChunkBytes = 1 << 20
@@ -114,7 +115,7 @@ func (m *Move) copyLog(end int64, turn func(dir string, n int) error) error {
 		shift = coded.place(m.copied) - m.copied
 	}
 	err := m.copy(".dat", m.copied+shift, end+shift, turn, func(p []byte, offset int64) error {
-		marked, err := m.v.salvageFrom(m.content, m.source, p, offset-shift)
+		marked, err := m.v.salvageFrom(m.content, m.source, m.gaps, p, offset-shift)
 		m.marked.noteDamage(marked...)
 		return err
 	})
@@ -188,6 +189,9 @@ func (m *Move) copyRest() error {
 		placement = coded.place(placement)
 	}
 	err := m.copyLog(v.log.end, atOnce) // without the bytes of a failed append
+	if err == nil {
+		err = m.fillGaps()
+	}
 	if err == nil {
 		err = m.copy(".dat", placement, placement+1, atOnce, func(p []byte, _ int64) error {
 			p[0] = v.Placement().Byte()

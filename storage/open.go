@@ -273,7 +273,9 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 		return err
 	}
 	sizeless := index.New() // keys that have had a record of size 0
+	finder := gapFinder{next: from}
 	t, err := scanner.ScanTail(from, r.durable, func(rec record.Record, good bool) {
+		finder.pass(rec, good)
 		e := idxfile.EntryOf(rec.Header, rec.Offset, 0)
 		if v.foreign && load.goodBytes == 0 && good && rec.Size == 0 { // no index file says what it is
 			_, live := v.index().Get(e.Key)
@@ -285,7 +287,9 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 		if r.timeLost = rec.Marked; rec.Marked { // of very many, the first ones and the last are kept
 			marked = append(marked[:min(len(marked), maxSuspects)], markedAt(rec))
 		}
-		if good { // the gap that others leave makes the next start look again
+		// The gap that bad records leave in the chain makes the next start look again. The entries of another program form no chain,
+		// so they have to end before unknown writes.
+		if good && (r.adopted() || !finder.unknown) {
 			e.Sum = scanner.Sum(rec) | record.Secondhand
 			r.idx.Recover(e)
 			r.goodEnd = rec.Offset + rec.Length
@@ -297,6 +301,8 @@ func (r *recovery) scan(load idxLoad, datLength int64) error {
 	r.lastNs = max(r.lastNs, t.LastNs)
 	if r.gaps = t.Damage != nil; r.gaps {
 		r.damaged(t.Damage)
+		finder.reach(t.End)
+		v.content.Load().gaps = finder.gaps
 	}
 	r.end = t.End
 	if r.lost || v.readOnly.load()&CauseFiles != 0 {

@@ -26,17 +26,18 @@ func (v *Volume) SalvageLog(offset int64, p []byte, of Origin) ([]Damage, error)
 	return v.salvage(c, p, at)
 }
 
-// SalvageFile is SalvageLog at an offset of the file.
+// SalvageFile is SalvageLog at an offset of the file, for a backup. It also marks the gaps of the log, which a new copy would refuse.
 func (v *Volume) SalvageFile(offset int64, p []byte) ([]Damage, error) {
-	return v.salvage(v.content.Load(), p, offset)
+	c := v.content.Load()
+	return v.salvageFrom(c, c.dat, v.gaps(), p, offset)
 }
 
 func (v *Volume) salvage(c *content, p []byte, at int64) ([]Damage, error) {
-	return v.salvageFrom(c, c.dat, p, at)
+	return v.salvageFrom(c, c.dat, nil, p, at)
 }
 
-// salvageFrom reads dat in the place of the log's own file.
-func (v *Volume) salvageFrom(c *content, dat vfs.File, p []byte, at int64) ([]Damage, error) {
+// salvageFrom reads dat in the place of the log's own file, and marks some gaps.
+func (v *Volume) salvageFrom(c *content, dat vfs.File, gaps []gap, p []byte, at int64) ([]Damage, error) {
 	s := salvage{v: v, dat: dat, p: p, at: at}
 	if end := at + int64(len(p)); at >= 0 && end <= SuperblockSize { // the memory has all of it
 		copy(p, v.superblockOf(c).AppendBinary(nil)[at:])
@@ -53,6 +54,9 @@ func (v *Volume) salvageFrom(c *content, dat vfs.File, p []byte, at int64) ([]Da
 	// The holes of a hollow log are no damage. A compaction is about to replace that log.
 	if from < end && v.superblock.Version != Version1 && v.HollowBelow() == 0 {
 		if err := v.rowsBetween(c, from, end, s.check); err != nil && !vfs.IsUnreadable(err) { // intact records need no index file
+			return nil, v.closedError(err)
+		}
+		if err := s.markGaps(gaps); err != nil {
 			return nil, v.closedError(err)
 		}
 	}

@@ -68,6 +68,7 @@ type content struct {
 	index    *index.Map
 	beyond   []*index.Map // see openWide
 	origin   Origin
+	gaps     []gap       // that recovery has found
 	verified verifiedSet // of the log's large blobs
 	suspects
 
@@ -113,6 +114,8 @@ type VolumeStatus struct {
 	ReadOnly     ReadOnlyCause
 	LostEnd      bool
 	IndexBytes   int64 // memory that the index takes
+	// UnknownWrites says that the log has a gap in which any blob may have been created, replaced or deleted.
+	UnknownWrites bool
 }
 
 // ID returns the volume's id.
@@ -149,6 +152,7 @@ func (v *Volume) Status() VolumeStatus {
 		LostEnd:      v.LostEnd(),
 		IndexBytes:   c.index.Bytes(),
 	}
+	_, s.UnknownWrites = v.FirstUnknownWrite()
 	for _, m := range c.beyond {
 		s.Live, s.MaxKey, s.IndexBytes = s.Live+m.Len(), max(s.MaxKey, m.MaxKey()), s.IndexBytes+m.Bytes()
 	}

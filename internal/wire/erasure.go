@@ -51,6 +51,8 @@ const (
 	StepGiveUp ErasureStep = "giveup"
 	// StepGiveUpDamaged is StepGiveUp for the blobs that are damaged on every member, also in a volume without shards.
 	StepGiveUpDamaged ErasureStep = "giveup-damaged"
+	// StepGiveUpUnknown is StepGiveUpDamaged that also accepts ReadOnlyUnknownWrites of an only copy.
+	StepGiveUpUnknown ErasureStep = "giveup-unknown"
 )
 
 // ErasureOrder asks for a step. Servers are given by their names.

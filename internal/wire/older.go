@@ -28,6 +28,7 @@ var readOnlyWords = []causeWords{
 	{ReadOnlyFull, "full"},
 	{ReadOnlyExpired, "its time to live has expired"},
 	{ReadOnlyDisk, "its disk can't be written"},
+	{ReadOnlyUnknownWrites, "some of its writes are unknown"},
 }
 
 // ReasonLostEnd is the text of ReadOnlyLostEnd.

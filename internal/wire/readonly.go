@@ -5,16 +5,17 @@ type ReadOnlyCauses uint16
 
 // The causes. Their values are part of the protocol.
 const (
-	ReadOnlyMarked     ReadOnlyCauses = 1 << iota // by an operator
-	ReadOnlyDamaged                               // damage was found, or the disk has failed a write
-	ReadOnlyNoSpace                               // the disk is full
-	ReadOnlyFiles                                 // the files can't be opened for writing
-	ReadOnlyOldVersion                            // the log has version 1
-	ReadOnlyFull                                  // the log has reached its size limit
-	ReadOnlyExpired                               // the time to live is over
-	ReadOnlyDisk                                  // the whole disk is broken
-	ReadOnlyLostEnd                               // the log is shorter than what was acknowledged; it replaces ReadOnlyDamaged
-	ReadOnlyUnknown                               // the server has sent only words, which this release does not know
+	ReadOnlyMarked        ReadOnlyCauses = 1 << iota // by an operator
+	ReadOnlyDamaged                                  // damage was found, or the disk has failed a write
+	ReadOnlyNoSpace                                  // the disk is full
+	ReadOnlyFiles                                    // the files can't be opened for writing
+	ReadOnlyOldVersion                               // the log has version 1
+	ReadOnlyFull                                     // the log has reached its size limit
+	ReadOnlyExpired                                  // the time to live is over
+	ReadOnlyDisk                                     // the whole disk is broken
+	ReadOnlyLostEnd                                  // the log is shorter than what was acknowledged; it replaces ReadOnlyDamaged
+	ReadOnlyUnknown                                  // the server has sent only words, which this release does not know
+	ReadOnlyUnknownWrites                            // damage hides which blobs some writes have changed; it comes with ReadOnlyDamaged
 )
 
 // ReadOnlyAnyDamage has both kinds of damage.

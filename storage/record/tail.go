@@ -46,7 +46,10 @@ func (s *Scanner) ScanTail(from, durable int64, apply func(r Record, good bool))
 			at, t.LastNs = at+r.Length, cmp.Or(r.AppendAtNs, t.LastNs)
 			continue
 		}
-		r.Offset = at
+		if r.Offset = at; s.isGapMark(r) {
+			at, t.Damage = at+r.Length, cmp.Or(t.Damage, &CorruptError{s.File.Name(), at, "the records here were lost before the backup"})
+			continue
+		}
 		known, err := s.LengthKnown(r)
 		if err != nil {
 			return t, err

@@ -73,11 +73,12 @@ type volumeState struct {
 }
 
 // hasLost reports whether the failed read of a blob that the volume does not list means that the blob is lost. A log that has lost its
-// end responds with 500 for the blobs that were there. If the volume should have other copies, one of them may still have the blob.
+// end responds with 500 for the blobs that were there, and so does a log with unknown writes.
+// If the volume should have other copies, one of them may still have the blob.
 func (s *volumeState) hasLost(err error) bool {
 	refused, ok := errors.AsType[*client.StatusError](err)
 	return ok && refused.Status == 500 && s != nil && s.volume != nil && s.volume.Replication == "000" &&
-		slices.ContainsFunc(s.volume.Copies, func(at client.VolumeCopy) bool { return !at.Stray && at.LostEnd })
+		slices.ContainsFunc(s.volume.Copies, func(at client.VolumeCopy) bool { return !at.Stray && (at.LostEnd || at.UnknownWrites) })
 }
 
 // reportProgress emits progress until ctx ends, so that the connection is never idle.

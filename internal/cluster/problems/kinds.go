@@ -9,6 +9,7 @@ const (
 	VolumesLackWrites   Kind = "volumes_lack_writes"
 	VolumesOlder        Kind = "volumes_older"
 	VolumesLostEnd      Kind = "volumes_lost_end"
+	WritesUnknown       Kind = "writes_unknown"
 	FilesLost           Kind = "files_lost"
 	MetadataMissing     Kind = "metadata_missing"
 	DiskDamaged         Kind = "disk_damaged"

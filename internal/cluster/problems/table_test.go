@@ -65,6 +65,7 @@ var faults = map[Kind]func(*store){
 	VolumesUnsynced:   withTrouble(wire.TroubleUnsynced, 0, 2),
 	VolumesLackWrites: withTrouble(wire.TroubleLacksWrites, 0, 1),
 	VolumesOlder:      withTrouble(wire.TroubleOlder, 0, 1),
+	WritesUnknown:     withTrouble(wire.TroubleUnknownWrites, 0, 1),
 	VolumesLostEnd:    withTrouble(wire.TroubleLostEnd, wire.ReadOnlyLostEnd, 1),
 	FilesLost:         withWarning(wire.StoreLostFiles, "2 files and objects"),
 	MetadataMissing:   withWarning(wire.StoreMissing, "7f (/data/filer)"),

@@ -60,15 +60,16 @@ func ofTroubles(troubles []wire.Trouble) (all []Problem) {
 }
 
 var troubleKinds = map[wire.TroubleKind]Kind{
-	wire.TroubleAway:         VolumesUnreadable,
-	wire.TroubleTooFewShards: VolumesUnreadable,
-	wire.TroubleUnsynced:     VolumesUnsynced,
-	wire.TroubleLacksWrites:  VolumesLackWrites,
-	wire.TroubleOlder:        VolumesOlder,
-	wire.TroubleLostEnd:      VolumesLostEnd,
-	wire.TroubleShardMissing: CopiesMissing,
-	wire.TroubleCopyMissing:  CopiesMissing,
-	wire.TroubleCatchingUp:   CopiesBehind,
+	wire.TroubleAway:          VolumesUnreadable,
+	wire.TroubleTooFewShards:  VolumesUnreadable,
+	wire.TroubleUnsynced:      VolumesUnsynced,
+	wire.TroubleLacksWrites:   VolumesLackWrites,
+	wire.TroubleOlder:         VolumesOlder,
+	wire.TroubleLostEnd:       VolumesLostEnd,
+	wire.TroubleUnknownWrites: WritesUnknown,
+	wire.TroubleShardMissing:  CopiesMissing,
+	wire.TroubleCopyMissing:   CopiesMissing,
+	wire.TroubleCatchingUp:    CopiesBehind,
 }
 
 func kindOfTrouble(d wire.Diagnosis) Kind {

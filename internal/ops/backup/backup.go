@@ -61,6 +61,10 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	j := &job{Options: &opts, cluster: c, repo: to}
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
 		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
+		loss := cmp.Or(j.unknownWrites, damageOf(result.Point))
+		if loss != nil { // the older points may be the last place with what the cluster has lost
+			opts.Keep = nil
+		}
 		result.Thinned, err = to.Thin(ctx, opts.Keep, time.Now())
 		if len(opts.Keep) == 0 && errors.Is(err, target.ErrRefused) { // a key that only adds leaves some drafts, and that is all
 			err = nil
@@ -68,7 +72,7 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 			err = fmt.Errorf("the point is saved, but old points were not deleted: %w", err)
 		}
 		points, _ := to.Points(ctx) // only for a hint
-		result.First, err = len(points)+result.Thinned.Points == 1, cmp.Or(damageOf(result.Point), j.damage, err)
+		result.First, err = len(points)+result.Thinned.Points == 1, cmp.Or(loss, j.damage, err)
 		if damage := to.CheckPoints(ctx); damage != nil {
 			result.Unreadable = fmt.Sprintf("a point in %s can't be read (%v). %s. While it is the latest point, a restore needs -at", to.Target, damage, pointAdvice)
 		}
@@ -81,7 +85,8 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 
 func damageOf(p *repo.Point) error {
 	if i := slices.IndexFunc(p.Volumes, func(v repo.Volume) bool { return v.Damage != 0 }); i >= 0 {
-		return fmt.Errorf("the point is saved, but volume %d is damaged on all its servers, and so in the backup: weed shell -c 'volume.check -scrub %[1]d' says more", p.Volumes[i].ID)
+		return fmt.Errorf("the point is saved, but volume %d is damaged on all its servers, and so in the backup. No older point was removed: "+
+			"weed shell -c 'volume.check -scrub %[1]d' says more", p.Volumes[i].ID)
 	}
 	return nil
 }
@@ -113,6 +118,8 @@ type job struct {
 	run     *repo.Run
 	stores  []*remote.Store
 	damage  error // of an earlier point
+
+	unknownWrites error // of a volume
 }
 
 func (j *job) do(ctx context.Context) error {

@@ -52,6 +52,9 @@ func (j *job) copyVolumes(ctx context.Context, step string) error {
 		v := &p.Volumes[i]
 		*v = had[all[i].ID]
 		v.ID, v.Collection, v.Garbage = all[i].ID, all[i].Collection, garbageOf(&all[i])
+		if all[i].HasUnknownWrites() {
+			j.unknownWrites = fmt.Errorf("the point is saved, but some writes of volume %d are unknown. No older point was removed: weed status says more", v.ID)
+		}
 		if size := int64(all[i].Size()); size >= v.Length() {
 			total += size - v.Length()
 		} else {

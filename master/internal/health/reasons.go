@@ -67,6 +67,10 @@ func (h *Controller) whyCopies(v *state.Volume) wire.Diagnosis {
 	if trouble != topology.Healthy && len(h.term.LostEnds(v)) > 0 { // this is the cause of any other symptom
 		return h.whyBlocked(v)
 	}
+	if server := h.withUnknownWrites(v); server != "" {
+		return diagnosisf(wire.TroubleUnknownWrites, []string{server}, "some writes are unknown, because the only copy, on %s, is damaged where "+
+			"its index is missing: disk.giveup accepts their loss", server)
+	}
 	switch trouble {
 	case topology.Away:
 		return h.whyAway(v)
@@ -205,6 +209,16 @@ func (h *Controller) whyBlocked(v *state.Volume) (all wire.Diagnosis) {
 		}
 	})
 	return all
+}
+
+// withUnknownWrites returns the address of a volume's only member, if some of its writes are unknown. Other members would replace such a copy.
+func (h *Controller) withUnknownWrites(v *state.Volume) (server string) {
+	h.term.Tree.BlockedCopies(v.ID, func(at *topology.Location, causes wire.ReadOnlyCauses, _ string) {
+		if causes.Has(wire.ReadOnlyUnknownWrites) && len(v.Members) == 1 {
+			server = at.URL
+		}
+	})
+	return server
 }
 
 // helpWithLostEnd says what to do when a member of a volume has lost the end of its log.

@@ -93,6 +93,9 @@ func (n *Node) Tell(ctx context.Context, server, path string, order, answer any)
 // VolumeInfo puts a volume's status in the form that masters and clients read.
 func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	causes := readOnlyCauses(v.ReadOnly, v.LostEnd)
+	if v.UnknownWrites {
+		causes |= wire.ReadOnlyUnknownWrites
+	}
 	info := wire.VolumeInfo{
 		ID:         uint32(v.ID),
 		SizeBytes:  uint64(v.SizeBytes),

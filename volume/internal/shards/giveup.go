@@ -3,10 +3,12 @@ package shards
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"weed/internal/wire"
+	"weed/replica"
 	"weed/replication"
 	"weed/storage"
 )
@@ -14,12 +16,22 @@ import (
 // givenUpAtOnce is how many tombstones share a commit.
 const givenUpAtOnce = 256
 
-// giveUp is wire.StepGiveUp and wire.StepGiveUpDamaged.
+// epochPatience bounds the wait for the new epoch of a copy that was opened again.
+const epochPatience = 30 * time.Second
+
+// giveUp is wire.StepGiveUp, wire.StepGiveUpDamaged and wire.StepGiveUpUnknown.
 // Without the lost blobs a compaction succeeds, and so the rest of the volume gets its protection back.
 func (j *job) giveUp() error {
 	v, err := j.node.Volume(j.volumeID())
 	if err != nil {
 		return err
+	}
+	before := v
+	if v.HasGaps() && j.order.Step != wire.StepGiveUp {
+		if v, err = j.acceptGaps(v); err != nil {
+			return err
+		}
+		defer j.Damaged(v.ID()) // the scrub finds that no blob needs the damage, and asks for a vacuum
 	}
 	from, end := int64(0), v.SizeBytes()
 	isLost := func(n *storage.LiveNeedle) bool { return n.Damage != "" && j.IsLost(v, n.Offset) }
@@ -40,8 +52,9 @@ func (j *job) giveUp() error {
 	err = v.Live(from, end, true, j.advanceIn(v.Directory()), func(n storage.LiveNeedle) bool {
 		if isLost(&n) {
 			deletes.Go(func() error {
+				_, isBlob := before.OffsetOf(n.Key) // and not the filling of a gap
 				err := v.GiveUp(&n)
-				if err == nil {
+				if err == nil && isBlob {
 					j.givenUp.Add(1)
 				} else if errors.Is(err, storage.ErrNotFound) { // deleted or replaced meanwhile
 					return nil
@@ -56,4 +69,21 @@ func (j *job) giveUp() error {
 		j.node.Log.Warn("an operator has given up lost blobs", "volume", v.ID(), "blobs", n)
 	}
 	return err
+}
+
+// acceptGaps returns the volume as it is afterwards.
+func (j *job) acceptGaps(v *replica.Volume) (*replica.Volume, error) {
+	if v.Status().UnknownWrites && j.order.Step != wire.StepGiveUpUnknown { // the operator was not warned
+		return nil, errors.New("some of its writes are unknown: run weed disk giveup again, with the release of this server")
+	}
+	defer j.node.Changed()
+	if err := j.node.Store.AcceptGaps(j.ctx, v); err != nil {
+		return nil, err
+	}
+	j.node.Log.Warn("an operator has accepted the gaps in the log of a volume", "volume", v.ID())
+	v, err := j.node.Volume(v.ID())
+	if err == nil && v.Member() != nil && !v.Member().Await(epochPatience) {
+		err = errors.New("the volume does not serve yet: run the command again")
+	}
+	return v, err
 }

@@ -156,7 +156,7 @@ func (j *job) run() error {
 		return j.inBulk(j.build)
 	case wire.StepProve:
 		return j.inBulk(j.prove)
-	case wire.StepGiveUp, wire.StepGiveUpDamaged:
+	case wire.StepGiveUp, wire.StepGiveUpDamaged, wire.StepGiveUpUnknown:
 		return j.inBulk(j.giveUp)
 	case wire.StepUse:
 		return j.use()
