@@ -149,6 +149,8 @@ func (c *client) run() {
 					_, err := it.read(s, turn)
 					return err
 				})
+			} else if it.port == blobPort {
+				c.askAllServers(it)
 			}
 		}
 		c.gate.RUnlock()
@@ -165,6 +167,25 @@ func (c *clients) verify(it *item, turn int, isFinal bool) error {
 		c.violate("promises", "%v", err)
 	}
 	return nil
+}
+
+// askAllServers reads a blob also where the masters do not list it, such as on the target of a move. A server may fail or redirect, but
+// must not give a wrong answer.
+func (c *clients) askAllServers(it *item) {
+	addresses := c.home.volumeServers()
+	answers := make([]testcluster.Answer, len(addresses))
+	var all sync.WaitGroup
+	for i, address := range addresses {
+		all.Go(func() { answers[i] = testcluster.DoWithin(time.Second, http.MethodGet, "http://"+address+it.path, "") })
+	}
+	all.Wait()
+	for i, a := range answers {
+		if found, failed := it.contentIn(a); failed == nil {
+			if err := c.ledger.judge(it, found, false); err != nil {
+				c.violate("promises", "%s: %v", addresses[i], err)
+			}
+		}
+	}
 }
 
 func (c *client) turn() int { return c.random.IntN(allTurns) }

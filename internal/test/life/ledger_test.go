@@ -133,6 +133,10 @@ func (it *item) read(s *store, turn int) (content, error) {
 	} else {
 		a = lookup
 	}
+	return it.contentIn(a)
+}
+
+func (it *item) contentIn(a testcluster.Answer) (content, error) {
 	switch a.Status {
 	case http.StatusOK:
 		return contentOf(a.Body), nil

@@ -105,6 +105,18 @@ func (s *store) addresses(port int) (all []string) {
 	return all
 }
 
+// volumeServers returns an address for each disk.
+func (s *store) volumeServers() (all []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range s.machines {
+		for i := range m.disks {
+			all = append(all, m.address(8080+i))
+		}
+	}
+	return all
+}
+
 func (s *store) disks() (all []*disk) {
 	for _, m := range s.machines {
 		all = append(all, m.disks...)
