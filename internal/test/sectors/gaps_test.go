@@ -185,3 +185,14 @@ func TestGapWithinOneBlobIsGivenUp(t *testing.T) {
 		t.Error("other blobs are lost")
 	}
 }
+
+func TestBadSectorIsNeverSentAsZeros(t *testing.T) {
+	disk := vfs.NewMem()
+	_, v := openStore(t, disk)
+	apply(t, v, write{1, content(1, 20_000)}) // the index file does not know it yet
+	fault{".dat", 0.5, heals}.strike(t, disk, "/d/7")
+	_, forCopy := v.SalvageLog(storage.SuperblockSize, make([]byte, v.SizeBytes()-storage.SuperblockSize), storage.Origin{})
+	if _, forBackup := v.SalvageFile(0, make([]byte, v.SizeBytes())); !errors.Is(forCopy, storage.ErrCorrupt) || !errors.Is(forBackup, storage.ErrCorrupt) {
+		t.Errorf("the read for a new copy: %v; for a backup: %v", forCopy, forBackup)
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/wire"
 )
 
 // encode returns a volume with the scheme 2+1 on three servers.
@@ -112,4 +113,32 @@ func TestShardIsRebuiltAroundALostBlock(t *testing.T) {
 	s[2].disk.SetFault(nil)
 	c.start(s[0])
 	c.awaitReadable(id, 0)
+}
+
+// The members drop their plain copies after the proof.
+func TestProofFailsWithADamagedShard(t *testing.T) {
+	c, servers, id := encode(t)
+	order := wire.ErasureOrder{Step: wire.StepProve, ID: id, Holders: make([]string, len(servers))}
+	for _, s := range servers {
+		var held wire.Shards
+		must(t, c.client.GetJSON(t.Context(), s.address, wire.PathShards, &held))
+		order.Code, order.Holders[held.Shards[0].Number] = held.Shards[0].Code, s.address
+	}
+	prove := func() (failure string) {
+		for {
+			var status wire.ErasureStatus
+			if must(t, c.client.PostJSON(t.Context(), servers[0].address, wire.PathErasure, order, &status)); !status.Running {
+				return status.Error
+			}
+		}
+	}
+	if failure := prove(); failure != "" {
+		t.Fatal(failure)
+	}
+	for _, s := range servers { // in the same place, so that no repair is faster than the proof
+		fault{".shard", 0.5, wrongBytes}.strike(t, s.disk, c.shardOn(s))
+	}
+	if prove() == "" {
+		t.Error("the proof reports success")
+	}
 }

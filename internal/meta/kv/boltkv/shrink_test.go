@@ -273,3 +273,42 @@ func TestShrinkDoesNotHideAnOutdatedRow(t *testing.T) {
 	}
 	wantNoCopy(t, dir)
 }
+
+// A flush that ended in the old file after the swap would release rows that the new file lacks.
+func TestSwapWaitsForARunningFlush(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var holds atomic.Bool
+		release, swapped := make(chan struct{}), make(chan error, 1)
+		e := emptied(t, t.TempDir(), config{fault: func(g *generation) error {
+			if g != nil && holds.Load() {
+				<-release
+			}
+			return nil
+		}})
+		want, _ := contentOf(t, e)
+		old, s := e.file(), &shrinker{Engine: e}
+		c, err := beginCopy(old, e.cfg)
+		if err == nil {
+			err = s.fill(c, 0)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		holds.Store(true)
+		go func() {
+			swapped <- e.do(func() error {
+				err := e.cutLog()
+				e.freeze()
+				return errors.Join(err, s.swap(c))
+			})
+		}()
+		if synctest.Wait(); e.file() != old {
+			t.Error("the file was replaced during a flush")
+		}
+		close(release)
+		if err := errors.Join(<-swapped, old.Close()); err != nil {
+			t.Fatal(err)
+		}
+		wantRows(t, e, want, "after the swap")
+	})
+}
