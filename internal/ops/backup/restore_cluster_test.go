@@ -84,6 +84,9 @@ func clusterWithCopy(t *testing.T, sizeBytes, logBytes int64) (c *Cluster, delet
 		case wire.PathRecords:
 			_ = json.NewEncoder(w).Encode(wire.Records{Cluster: "new", LastVolumeID: 1 + minSkippedVolumes})
 		case wire.PathOrphan:
+			if logBytes < 0 { // a server of 0.4.0
+				w.WriteHeader(http.StatusNotFound)
+			}
 			_ = json.NewEncoder(w).Encode(wire.OrphanLog{Length: logBytes})
 		case wire.PathVolumeDelete:
 			deletions.Add(1)
@@ -118,5 +121,12 @@ func TestRestoreDiscardsNoCopyWithNewerWrites(t *testing.T) {
 		if deletions.Load() != c.deletions || (err == nil) != (c.deletions == 1) {
 			t.Errorf("%+v: %d deletions, %v", c, deletions.Load(), err)
 		}
+	}
+}
+
+func TestCopyOnAnOlderServerIsNotLost(t *testing.T) {
+	c, _ := clusterWithCopy(t, 800, -1)
+	if found, err := (restoredCopies{c}).probe(t.Context(), &repo.Volume{ID: 1, Log: repo.Chain{Bytes: 800}}, ""); found == lost || err != nil {
+		t.Errorf("the condition is %d, %v", found, err)
 	}
 }

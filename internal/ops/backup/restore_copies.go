@@ -58,10 +58,10 @@ func (c restoredCopies) probe(ctx context.Context, v *repo.Volume, sentTo string
 		if at.Stray && at.Server != sentTo && now.Reason != "" || wire.ReadOnlyCauses(0).OrWords(at.ReadOnlyReason).Has(wire.ReadOnlyDisk) {
 			continue
 		}
-		switch length, err := c.lengthOn(ctx, at.Server, v.ID); {
+		switch whole, err := c.isWholeOn(ctx, at.Server, v); {
 		case remote.IsDenied(err):
 			return unready, err
-		case err != nil, isShort(v, length):
+		case err != nil, !whole:
 		case !at.Stray && c.serves(ctx, at.Server, v.ID):
 			return readable, nil
 		default:
@@ -69,6 +69,17 @@ func (c restoredCopies) probe(ctx context.Context, v *repo.Volume, sentTo string
 		}
 	}
 	return found, ctx.Err()
+}
+
+func (c restoredCopies) isWholeOn(ctx context.Context, server string, v *repo.Volume) (bool, error) {
+	length, err := c.lengthOn(ctx, server, v.ID)
+	if !errors.Is(err, client.ErrNotFound) {
+		return !isShort(v, length), err
+	}
+	// Servers up to 0.4.0 do not know that request, so any copy there counts.
+	ctx, cancel := context.WithTimeout(ctx, askTime)
+	defer cancel()
+	return true, c.Client.GetJSON(ctx, server, fmt.Sprint(wire.PathReplicationStatus, "?volumeId=", v.ID), new(wire.ReplicationStatus))
 }
 
 // isShort reports whether a log lacks records of a saved volume. A server may truncate a damaged record at the end of a log.
