@@ -176,7 +176,7 @@ func (v *visit) serve() error {
 		if err := httpx.ReadForm(v.http, v.forms, limit); err != nil {
 			return &refusal{fasthttp.StatusBadRequest, err.Error()}
 		}
-		defer v.http.PostArgs().Reset() // the audit log must get no password and no token
+		defer v.form().Reset() // the audit log must get no password and no token
 	}
 	switch {
 	case r.needs == stranger:
@@ -247,10 +247,13 @@ func (v *visit) redirect(to string) error {
 	return nil
 }
 
+// form returns the fields of a POST, and no fields for another method.
+func (v *visit) form() *fasthttp.Args { return httpx.Form(v.http) }
+
 // param returns a field of the form, or else of the query.
 func (v *visit) param(name string) string {
-	if v.http.IsPost() && v.http.PostArgs().Has(name) {
-		return string(v.http.PostArgs().Peek(name))
+	if v.form().Has(name) {
+		return string(v.form().Peek(name))
 	}
 	return string(v.http.QueryArgs().Peek(name))
 }
@@ -258,8 +261,8 @@ func (v *visit) param(name string) string {
 // params returns all values of a field of the form, or else of the query.
 func (v *visit) params(name string) (values []string) {
 	args := v.http.QueryArgs()
-	if v.http.IsPost() && v.http.PostArgs().Has(name) {
-		args = v.http.PostArgs()
+	if v.form().Has(name) {
+		args = v.form()
 	}
 	for _, value := range args.PeekMulti(name) {
 		values = append(values, string(value))

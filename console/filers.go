@@ -70,7 +70,7 @@ type serverKey struct{ server, accessKey, secret string }
 
 // takeKey keeps a key until the master ends, or gets another one.
 func (v *visit) takeKey() error {
-	form := v.http.PostArgs()
+	form := v.form()
 	field := func(name string) string { return strings.TrimSpace(string(form.Peek(name))) }
 	key := &serverKey{field("server"), field("key"), field("secret")}
 	v.key.Store(key)

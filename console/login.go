@@ -198,7 +198,7 @@ func (v *visit) identify() {
 func (v *visit) hasToken() bool {
 	token := string(v.http.Request.Header.Peek("X-Form-Token"))
 	if v.http.IsPost() {
-		token = string(v.http.PostArgs().Peek("token"))
+		token = string(v.form().Peek("token"))
 	}
 	return v.session != nil && auth.Matches(auth.Hash(v.session.token), token)
 }
@@ -225,7 +225,7 @@ func (v *loginVisit) showLogin() error {
 func (v *loginVisit) logIn() error {
 	_ = v.showLogin() // for a login that fails. A key works also if there can be no password
 	// The clones free the white space around the texts.
-	s := &session{accessKey: strings.Clone(strings.TrimSpace(v.param("key"))), secret: strings.Clone(strings.TrimSpace(string(v.http.PostArgs().Peek("secret"))))}
+	s := &session{accessKey: strings.Clone(strings.TrimSpace(v.param("key"))), secret: strings.Clone(strings.TrimSpace(string(v.form().Peek("secret"))))}
 	if s.browser = v.param("browser"); len(s.accessKey)+len(s.secret)+len(s.browser) > maxLoginBytes {
 		return badInput("The key or the password is too long.")
 	}

@@ -55,7 +55,7 @@ func bypassField() field {
 }
 
 func (v *visit) bypassHeader() http.Header {
-	if len(v.http.PostArgs().Peek("bypass")) == 0 { // only the checkbox counts, and no link
+	if len(v.form().Peek("bypass")) == 0 { // only the checkbox counts, and no link
 		return nil
 	}
 	return http.Header{"X-Amz-Bypass-Governance-Retention": {"true"}}

@@ -77,13 +77,13 @@ func (v *visit) ask(question panel, cancel string, kept ...string) {
 	question.Name, question.Danger = v.param("do"), true
 	question.Fields = append(question.Fields, field{Name: "confirmed", Value: "yes"})
 	for _, name := range kept {
-		question.Fields = append(question.Fields, field{Name: name, Value: string(v.http.PostArgs().Peek(name))})
+		question.Fields = append(question.Fields, field{Name: name, Value: string(v.form().Peek(name))})
 	}
 	v.Panels, v.Links = []panel{question}, []cell{{Text: "Cancel", Link: cancel}}
 }
 
 // isConfirmed reads only the form. Otherwise a link could take the question away from the forms of its page.
-func (v *visit) isConfirmed() bool { return v.http.PostArgs().Has("confirmed") }
+func (v *visit) isConfirmed() bool { return v.form().Has("confirmed") }
 
 // plainTable returns a table for a panel. It can't be searched or sorted.
 func plainTable(empty string, heads ...string) *table {

@@ -206,3 +206,11 @@ func TestIndentedListing(t *testing.T) {
 		t.Error("a listing has not left")
 	}
 }
+
+func TestPagesOfABucketNeedItsName(t *testing.T) {
+	x := start(t)
+	for _, page := range []string{"keys", "keys?bucket=", "object?key=a", "size", "unlisted"} {
+		x.want(400, "GET", "/.weed/bucket/"+page, "")
+	}
+	x.want(201, "PUT", "/f", "x")
+}

@@ -32,6 +32,7 @@ var floors = []floor{
 	{packages: "internal/arch"},
 	{packages: "internal/test/testcluster", may: []string{"..."}},
 	{packages: "internal/test/life", may: []string{"..."}},
+	{packages: "internal/test/sweep", may: []string{"..."}},
 	{packages: "internal/test/sectors", may: []string{"..."}},
 	{packages: "internal/test/voltest", may: []string{"..."}},
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature", "s3/xmlbody"}},

@@ -14,7 +14,8 @@ var needingTools = []string{"os/exec", "weed/internal/test/cassandratest", "weed
 	"weed/internal/test/need", "weed/internal/test/pgtest", "weed/internal/test/redistest", "weed/internal/test/testcluster", "weed/internal/test/testproc"}
 
 // runningGo are the files of "make test" that start Go or weed. tree_test.go also starts git, and works without it.
-var runningGo = []string{"cmd/weed/main_test.go", "shell/json_fields_test.go", "internal/arch/tree_test.go"}
+var runningGo = []string{"cmd/weed/main_test.go", "shell/json_fields_test.go", "internal/arch/tree_test.go",
+	"internal/test/sweep/source_test.go", "internal/test/sweep/store_test.go"}
 
 // checkTiers keeps the build tag the only way to choose tests, and their seeds fixed.
 func checkTiers(tr *tree) (broken []string) {

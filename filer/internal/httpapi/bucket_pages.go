@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
 
 	"weed/filer/internal/tree"
@@ -27,6 +28,9 @@ func inBucket(serve func(*bucketCall) error) func(adminRoutes, *call) {
 }
 
 func (c *bucketCall) openByName(name string) (err error) {
+	if name == "" {
+		return fmt.Errorf("%w bucket: give the name of a bucket", tree.ErrParameter)
+	}
 	if c.buckets, err = c.api.Buckets.Objects(); err != nil {
 		return tree.ErrNothing // this store keeps no buckets
 	}

@@ -12,6 +12,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/kv/raw"
+	"weed/internal/text/unpack"
 )
 
 var (
@@ -42,7 +43,7 @@ func (a adminRoutes) serveRaw(r *call) error {
 		return errNoSnapshot
 	}
 	var request raw.Request
-	if err := gob.NewDecoder(r.body()).Decode(&request); err != nil {
+	if err := unpack.OwnGob(r.body(), &request); err != nil {
 		return fmt.Errorf("%w: %w", tree.ErrBody, err)
 	}
 	id, err := chunks.Namespace(r.ctx, a.Store)

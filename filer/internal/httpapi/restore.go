@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bufio"
 	"cmp"
 	"encoding/gob"
 	"fmt"
@@ -12,14 +11,15 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/internal/http/httpx"
+	"weed/internal/text/unpack"
 	"weed/internal/wire"
 )
 
 // serveRestore answers wire.PathRestoreItem.
 func (a adminRoutes) serveRestore(r *call) error {
 	var item wire.RestoreItem
-	body := bufio.NewReader(r.body()) // gob reads no further than its value from such a reader
-	if err := gob.NewDecoder(body).Decode(&item); err != nil {
+	body := r.body()
+	if err := unpack.OwnGob(body, &item); err != nil {
 		return fmt.Errorf("%w: %w", tree.ErrBody, err)
 	}
 	restore := a.restoreEntry
@@ -62,8 +62,8 @@ func (a adminRoutes) restoreEntry(r *call, item *wire.RestoreItem, content io.Re
 // serveImport answers wire.PathImport.
 func (a adminRoutes) serveImport(r *call) error {
 	var asked objects.ImportCall
-	body := bufio.NewReader(r.body())
-	if err := gob.NewDecoder(body).Decode(&asked); err != nil {
+	body := r.body()
+	if err := unpack.OwnGob(body, &asked); err != nil {
 		return fmt.Errorf("%w: %w", tree.ErrBody, err)
 	}
 	all, err := a.Buckets.Objects()

@@ -118,8 +118,8 @@ func readUpTo(ctx *fasthttp.RequestCtx, budget *Budget, limit int) (b *Body, mor
 	return b, more, nil
 }
 
-// ReadForm reads a form (application/x-www-form-urlencoded) of limitBytes at most, after which PostArgs and
-// FormValue of ctx know its fields. With any other content type it does nothing. Errors are those of ReadBody.
+// ReadForm reads a form (application/x-www-form-urlencoded) of limitBytes at most, after which Form returns
+// its fields. With any other content type it does nothing. Errors are those of ReadBody.
 func ReadForm(ctx *fasthttp.RequestCtx, budget *Budget, limitBytes int64) error {
 	const form = "application/x-www-form-urlencoded"
 	if t := ctx.Request.Header.ContentType(); len(t) < len(form) || string(t[:len(form)]) != form {
@@ -135,6 +135,14 @@ func ReadForm(ctx *fasthttp.RequestCtx, budget *Budget, limitBytes int64) error 
 	}
 	exchangeOf(ctx).hasForm = true
 	return nil
+}
+
+// Form returns the fields that ReadForm has read. Form itself never reads: without ReadForm there are no fields.
+func Form(ctx *fasthttp.RequestCtx) *fasthttp.Args {
+	if ctx.Request.IsBodyStream() { // PostArgs would read the whole stream into memory
+		return new(fasthttp.Args)
+	}
+	return ctx.PostArgs()
 }
 
 func tooLarge(length int64, limit int) error {

@@ -149,7 +149,7 @@ func TestForm(t *testing.T) {
 			fail(ctx, err)
 			return
 		}
-		JSON(ctx, 200, string(ctx.FormValue("a")))
+		JSON(ctx, 200, string(Form(ctx).Peek("a")))
 	}})
 	form := func(body string) string {
 		return fmt.Sprintf("POST /?b=2 HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: %d\r\n\r\n%s", len(body), body)
@@ -162,6 +162,14 @@ func TestForm(t *testing.T) {
 	c.send(get).read("GET").want(t, 200)
 	if budget.InUse() != 0 {
 		t.Error("the budget is still in use")
+	}
+}
+
+func TestFormReadsNothing(t *testing.T) {
+	s := start(t, Config{Handler: func(ctx *fasthttp.RequestCtx) { JSON(ctx, 200, Form(ctx).Len()) }})
+	c := dial(t, s.addr).send("GET / HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 3\r\n\r\na=b")
+	if r := c.read("GET").want(t, 200); r.body != "0" {
+		t.Errorf("%s fields were read without a bound", r.body)
 	}
 }
 

@@ -70,6 +70,44 @@ func Gob[T any](ctx context.Context, budget *Budget, r io.Reader, maxBytes int, 
 	return func() { budget.bytes.Release(kept) }, nil
 }
 
+// OwnGob decodes one value of up to MaxGobBytes, and leaves what follows it in r. It is for senders with the cluster's secret:
+// it takes maps, and does not bound the decoded value. Errors: ErrTooLarge, and the errors of r.
+func OwnGob[T any](r io.Reader, into *T) (err error) {
+	var read []byte
+	for isType := true; isType; {
+		var size uint64
+		if read, size, err = readNumber(r, read, nil); err != nil {
+			return err
+		}
+		if size > MaxGobBytes {
+			return fmt.Errorf("%w: a message may have %d bytes", ErrTooLarge, MaxGobBytes)
+		}
+		if len(read) > maxTypeBytes {
+			return fmt.Errorf("%w: its types have more than %d bytes", ErrTooLarge, maxTypeBytes)
+		}
+		start := len(read)
+		if read, err = readMore(r, read, int(size), nil); err != nil {
+			return err
+		}
+		isType = signed((&cursor{rest: read[start:]}).number()) < 0
+	}
+	return gob.NewDecoder(bytes.NewReader(read)).Decode(into)
+}
+
+// readNumber appends the bytes of a number to read, unless err is not nil.
+func readNumber(r io.Reader, read []byte, err error) (_ []byte, n uint64, _ error) {
+	start := len(read)
+	if read, err = readMore(r, read, 1, err); err == nil && read[start] > 0x7f {
+		read, err = readMore(r, read, min(-int(int8(read[start])), 8), nil)
+	}
+	if err != nil {
+		return read, 0, err
+	}
+	c := cursor{rest: read[start:]}
+	n = c.number()
+	return read, n, c.err
+}
+
 // gobHead is the stream up to the first byte of the value.
 type gobHead struct {
 	read  []byte
@@ -81,14 +119,7 @@ type gobHead struct {
 func readTypes(r io.Reader) (head gobHead, size uint64, types map[int64]*wireType, err error) {
 	types = map[int64]*wireType{}
 	number := func() (n uint64) {
-		start := len(head.read)
-		if head.read, err = readMore(r, head.read, 1, err); err == nil && head.read[start] > 0x7f {
-			head.read, err = readMore(r, head.read, min(-int(int8(head.read[start])), 8), nil)
-		}
-		if c := (cursor{rest: head.read[start:]}); err == nil {
-			n = c.number()
-			err = c.err
-		}
+		head.read, n, err = readNumber(r, head.read, err)
 		return n
 	}
 	for {

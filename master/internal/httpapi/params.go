@@ -24,7 +24,7 @@ func (api *Server) readWish(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (allocate
 		if err := api.readForm(ctx); err != nil {
 			return w, err
 		}
-		if err := readWishArgs(&w, ctx.PostArgs()); err != nil {
+		if err := readWishArgs(&w, httpx.Form(ctx)); err != nil {
 			return w, err
 		}
 	}
@@ -39,7 +39,7 @@ func (api *Server) readWish(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (allocate
 	return w, nil
 }
 
-// readForm parses the form into ctx.PostArgs.
+// readForm reads the form for httpx.Form.
 func (api *Server) readForm(ctx *fasthttp.RequestCtx) error {
 	return httpx.ReadForm(ctx, api.beats, formLimit)
 }
@@ -95,18 +95,18 @@ func parseCount(s string) (uint64, error) {
 	return n, nil
 }
 
-// param returns a parameter of the query, or else of the form, which must have been read. "" when absent.
+// param returns a parameter of the query, or else of the form if the route has read one. "" when absent.
 func param(ctx *fasthttp.RequestCtx, name string) string {
 	if v := ctx.QueryArgs().Peek(name); len(v) > 0 {
 		return string(v)
 	}
-	return string(ctx.PostArgs().Peek(name))
+	return string(httpx.Form(ctx).Peek(name))
 }
 
 // params returns all values of a parameter: first from the query, then from the form.
 func params(ctx *fasthttp.RequestCtx, name string) []string {
 	var values []string
-	for _, args := range []*fasthttp.Args{ctx.QueryArgs(), ctx.PostArgs()} {
+	for _, args := range []*fasthttp.Args{ctx.QueryArgs(), httpx.Form(ctx)} {
 		for _, v := range args.PeekMulti(name) {
 			values = append(values, string(v))
 		}
