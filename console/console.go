@@ -220,6 +220,9 @@ func serverRefusal(err error) *refusal {
 	if errors.As(err, &theirs) {
 		return &refusal{theirs.Status, theirs.Message}
 	}
+	if errors.Is(err, client.ErrInvalid) {
+		return &refusal{fasthttp.StatusBadRequest, err.Error()}
+	}
 	return &refusal{fasthttp.StatusServiceUnavailable, err.Error()}
 }
 

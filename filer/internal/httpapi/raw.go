@@ -59,6 +59,9 @@ func (a adminRoutes) serveRaw(r *call) error {
 		httpx.Error(r.http, http.StatusConflict, strings.TrimPrefix(err.Error(), store.ErrConflict.Error()+": "))
 		return nil
 	}
+	if errors.Is(err, raw.ErrName) || errors.Is(err, raw.ErrRows) {
+		return fmt.Errorf("%w: %w", tree.ErrBody, err)
+	}
 	if err != nil {
 		return err
 	}

@@ -49,9 +49,12 @@ func (a adminRoutes) restoreEntry(r *call, item *wire.RestoreItem, content io.Re
 	if err == nil && tree.IsReserved(path) {
 		err = tree.ErrReserved
 	}
-	saved, decodeErr := tree.Decode(item.Value)
-	if err = cmp.Or(err, decodeErr); err != nil {
+	if err != nil {
 		return "", err
+	}
+	saved, err := tree.Decode(item.Value)
+	if err != nil { // the request is damaged, and the store is not
+		return "", fmt.Errorf("%w: %v", tree.ErrBody, err)
 	}
 	q := &tree.Write{Path: path, Started: a.Now(), ChunkBytes: a.cfg.ChunkBytes}
 	q.Place.Collection = saved.Collection // not its replication: this cluster may have another shape

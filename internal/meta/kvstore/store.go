@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/meta/kv"
+	"weed/internal/meta/kv/raw"
 )
 
 const maxKeyBytes = 1024 // of the name of a claim, a setting or a bucket
@@ -104,7 +105,7 @@ func idOf(key string) uint64 { return binary.BigEndian.Uint64([]byte(key[:8])) }
 // checkKey refuses a name that an engine may not take as a key.
 func checkKey(what, key string) error {
 	if key == "" || len(key) > maxKeyBytes {
-		return fmt.Errorf("%s %.40q: its name has %d bytes, give 1 to %d", what, key, len(key), maxKeyBytes)
+		return fmt.Errorf("%w of a %s %.40q: it has %d bytes, give 1 to %d", raw.ErrName, what, key, len(key), maxKeyBytes)
 	}
 	return nil
 }

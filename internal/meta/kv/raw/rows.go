@@ -13,6 +13,9 @@ const deleted = 128
 // ErrRows says that encoded rows can't be read.
 var ErrRows = errors.New("the rows of metadata are malformed, or of a later release")
 
+// ErrName says that a name is empty, or too long for the key of a row.
+var ErrName = errors.New("invalid name")
+
 // AppendRow appends a row: its table plus 128 if it is deleted, its key and, unless it is deleted, its value. Keys and values follow their lengths.
 func AppendRow(b []byte, w kv.Write) []byte {
 	if w.Value == nil {
