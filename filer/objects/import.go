@@ -10,11 +10,20 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/blob"
 	"weed/internal/bucket/events"
 	"weed/internal/bucket/sse"
 )
 
 var errWrongContent = errors.New("the content does not match its ETag")
+
+// ofRequest blames the request for a record that it has brought, and that can't be read. It returns nil for nil.
+func ofRequest(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w request: %w", blob.ErrMalformed, err)
+}
 
 // An importer fills the buckets that it has created with the versions of another server. Clients can read those buckets, but not write them.
 type importer struct {
@@ -194,7 +203,7 @@ func (i importer) put(ctx context.Context, bucket string, f *Foreign, content io
 		return false, err
 	}
 	if f.Size < 0 || f.Encryption.Mode > sse.KMS {
-		return false, fmt.Errorf("%q: %w", f.Key, errValue)
+		return false, ofRequest(fmt.Errorf("%q: %w", f.Key, errValue))
 	}
 	if err := i.mutate(ctx, bucket, func(m *mutation) error { m.probes = true; return nil }); err != nil {
 		return false, err

@@ -72,7 +72,7 @@ func (r Restorer) Bucket(ctx context.Context, item *wire.RestoreItem) (wire.Rest
 	}
 	saved, err := decodeBucket(item.Bucket, item.Value)
 	if err != nil {
-		return "", err
+		return "", ofRequest(err)
 	}
 	next := *saved // so a new setting is restored unless it is cleared here
 	if next.Lifecycle, next.extended, next.Site = "", false, saved.Site.loaded(); item.Private {
@@ -150,7 +150,7 @@ func (o *Object) isLike(saved *Object) bool {
 // Version writes a saved version with new chunks. content is that of Saved.Chunks. Errors: those of Put, and ErrLocked.
 func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content io.Reader) (outcome wire.RestoreOutcome, err error) {
 	saved, err := objectOf(&store.Row{Name: store.Name{Key: item.Key}, Head: item.Value, Body: item.Body})
-	if err = cmp.Or(checkKey(item.Key), err); err != nil {
+	if err = cmp.Or(checkKey(item.Key), ofRequest(err)); err != nil {
 		return "", err
 	}
 	if err := r.gate.admitSaved(ctx, saved); err != nil {
@@ -202,7 +202,7 @@ func (r Restorer) prepare(ctx context.Context, in *Bucket, saved *Object, item *
 	for _, p := range item.Parts {
 		part, err := decodeObject(p.Head, nil)
 		if err != nil {
-			return nil, err
+			return nil, ofRequest(err)
 		}
 		a.parts = append(a.parts, Part{Number: p.Number, Object: *part})
 	}

@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"fmt"
 	"math"
 
 	"weed/internal/blob"
@@ -18,6 +19,9 @@ func Beyond(old *wire.Records) (blob.Key, blob.VolumeID) {
 
 // Follow makes this cluster assign only keys and volume ids beyond those of a backup.
 func (rc *Controller) Follow(old *wire.Records) error {
+	if blob.Key(old.LastKey) > state.MaxKey { // it would use up all keys for good
+		return fmt.Errorf("%w: no cluster has assigned the key %d", state.ErrMalformed, old.LastKey)
+	}
 	key, id := Beyond(old)
 	if _, err := node.Propose(rc.term.Ctx, rc.term.Store, state.RaiseVolumeID(id)); err != nil {
 		return err
