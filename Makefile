@@ -177,7 +177,7 @@ test: go ## [Everyday] run the tests that need only Go
 test-quick: test
 
 # These tests only read source code, or run the servers as other processes, which the race detector does not see.
-NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/test/loopdisk weed/internal/arch weed/deploy/demo weed/cmd/weed weed/tools/stress
+NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/test/loopdisk weed/internal/test/sweep weed/internal/arch weed/deploy/demo weed/cmd/weed weed/tools/stress
 # The race detector needs C. Its tests need so much CPU that a fourth package would only starve the others.
 RACE_TEST = CGO_ENABLED=1 $(subst -p=4,-p=3,$(TEST)) -race
 
@@ -318,6 +318,7 @@ chaos: ## [Faults] one kind of fault at a time under heavy load, for CHAOS_MINUT
 	$(GO) test $(LONG) -count=1 -v -p=1 -parallel=1 -run='^Test($(TIMED_TESTS))' ./volume ./internal/test/testcluster
 	$(GO) test $(LONG) -count=1 -v -timeout=0 -parallel=1 -run='^Test($(CHAOS_TESTS))' ./internal/test/testcluster \
 		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
+	$(GO) test $(LONG) -count=1 -v -timeout=0 -run='^TestAll$$' ./internal/test/sweep
 
 # make life LIFE_SEED=7 LIFE_LAYOUT=disks LIFE_WEED=/tmp/other/weed, or make life LIFE_STEPS=/tmp/steps.life
 LIFE_MINUTES ?= 5
