@@ -3,9 +3,11 @@ package offline
 import (
 	"bufio"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 
+	"weed/internal/blob"
 	"weed/storage"
 	"weed/storage/record"
 )
@@ -24,7 +26,7 @@ func Receive(f storage.Files, log io.Reader, length int64, damaged bool) error {
 	}}
 	head, err := peeking.head()
 	if err != nil {
-		return err
+		return fmt.Errorf("%w log: %w", blob.ErrMalformed, err)
 	}
 	_, _ = in.Discard(len(head)) // it is in the buffer
 	v, err := f.CreateBackup(head, storage.Config{Sync: storage.SyncNever})

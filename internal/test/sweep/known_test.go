@@ -30,6 +30,7 @@ func TestKnownFaults(t *testing.T) {
 		{filer, "POST", wire.PathRestoreItem, `{"Bucket":"photos","Key":"a"}`},
 		{filer, "POST", wire.PathImport, `{"Op":"put","Bucket":"photos","Version":{"Key":"a","Size":-1}}`},
 		{master, "POST", wire.PathRecordsRestore, `{"lastKey":18446744073709551615}`},
+		{volume, "POST", wire.PathVolumeImport + "?volumeId=9", "this is no log of a volume"},
 		{console, "PUT", "/ui/content", ""},
 	} {
 		r := &request{door: c.door, caller: insider, method: c.method, target: c.path, body: (&route{path: c.path}).encode(c.body)}
