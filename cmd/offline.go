@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
+	"time"
 
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/offline"
@@ -48,7 +52,10 @@ func (f *offlineFlags) with(work func(*offline.Volume) error) (err error) {
 		return err
 	}
 	files := storage.Files{FS: view.FS{FS: vfs.OS, Dirs: []string{f.dir}}, Dir: f.dir, Collection: f.collection, ID: id}
-	locked, err := offline.Lock(files, storage.Config{})
+	clock := trustedtime.New()
+	kept, _ := os.ReadFile(filepath.Join(f.dir, trustedtime.VolumeFile)) // a directory without a trusted time trusts the clock
+	clock.Load(time.Now(), kept)
+	locked, err := offline.Lock(files, storage.Config{Cutoff: func() time.Time { return clock.Cutoff(time.Now()) }})
 	if err != nil {
 		return err
 	}

@@ -74,29 +74,31 @@ func NewBackend(cfg Config, deps Deps) (_ *Backend, err error) {
 // connect creates the parts, from the bottom up.
 func (b *Backend) connect() {
 	p, cfg, s, log, now := &b.parts, &b.cfg, b.deps.Store, b.deps.Logger, b.deps.Now
-	p.Store, p.Log, p.Now = s, log, now
+	p.Store, p.Log, p.Now = s, log, b.deps.stamp
+	clock := b.deps.Clock
 	p.Troubles, p.Storeless = outage.NewSet(log), outage.New(log, 0, "the store fails", "the store responds again")
 	b.buffers, p.Windows, p.Small = buffers.New(cfg.BufferBytes), buffers.New(buffers.WindowsBytes), buffers.New(smallReadsBytes)
 	p.Listings, p.Images = semaphore.NewWeighted(httpapi.ListedAtOnce), imaging.NewWorkers()
 
 	p.Chunks = chunks.New(chunks.Config{Store: s, Client: p.Client, Uploads: b.uploads, Buffers: b.buffers, Windows: p.Windows, Log: log,
-		Troubles: p.Troubles, Now: now, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone, Near: cfg.Near})
-	p.Files = tree.New(s, p.Chunks, log, now)
-	p.Rules = rules.NewBook(s, rules.Defaults{Collection: cfg.Collection, Replication: cfg.Replication, MastersReplication: cfg.MastersReplication}, log, now)
+		Troubles: p.Troubles, Now: now, Clock: clock, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone, Near: cfg.Near})
+	p.Files = tree.New(s, p.Chunks, log, now, clock)
+	p.Rules = rules.NewBook(s, rules.Defaults{Collection: cfg.Collection, Replication: cfg.Replication, MastersReplication: cfg.MastersReplication}, log, b.deps.cutoff)
 	p.Buckets = &buckets.Service{Store: s, Masters: p.Client, Chunks: p.Chunks, Files: p.Files, Rules: p.Rules, Log: log, Now: now, ChunkBytes: cfg.ChunkBytes,
-		Impatient: b.uploads, Keys: sse.NewRing(s, b.deps.Secret)}
-	b.expired = expiry.NewMetrics(b.deps.Registry, now)
+		Clock: clock, Impatient: b.uploads, Keys: sse.NewRing(s, b.deps.Secret)}
+	b.expired = expiry.NewMetrics(b.deps.Registry, b.deps.trusted)
 	b.webhooks = notify.NewTransport()
 	p.Targets = &notify.Targets{Store: s, Buckets: p.Buckets.Objects, Transport: b.webhooks, Now: now, Secret: b.deps.Secret}
 	b.notifier = &notify.Worker{Targets: p.Targets, Name: chunks.NewID(), Log: log, Metrics: notify.NewMetrics(b.deps.Registry, now)}
-	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Overview: p.Client.Overview, Log: log, Now: now}
+	p.Sites = &sites.Service{Store: s, Buckets: p.Buckets.Objects, Secret: b.deps.Secret, CheckName: buckets.CheckName, Overview: p.Client.Overview, Log: log,
+		Now: now, Clock: clock}
 	p.Buckets.ConfirmHome = p.Sites.ConfirmHome
 	if users := b.deps.Users; users != nil {
 		p.Sites.Users = users
 		users.Confine(p.Sites.IsMirror)
 	}
 	b.links = sites.NewMetrics(b.deps.Registry)
-	p.Checker = &fsck.Checker{Store: s, Client: p.Client, Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets, Log: log, Now: now}
+	p.Checker = &fsck.Checker{Store: s, Client: p.Client, Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets, Log: log, Now: now, Clock: clock}
 	p.Dumper = &dump.Dumper{Chunks: p.Chunks, Files: p.Files, Buckets: p.Buckets}
 	b.api = httpapi.New(httpapi.Config{ChunkBytes: cfg.ChunkBytes, BufferBytes: cfg.BufferBytes, DirListLimit: cfg.DirListLimit, MaxConns: cfg.MaxConns,
 		IdleTimeout: cfg.IdleTimeout, FillTime: cfg.FillTime, DrainTimeout: cfg.DrainTimeout, RedirectOnRead: cfg.RedirectOnRead,
@@ -117,8 +119,12 @@ func (b *Backend) Run(ctx context.Context) error {
 	}
 	if all, err := b.Buckets(); err == nil { // otherwise this store keeps no buckets
 		rules := &expiry.Worker{Store: b.deps.Store, Buckets: all, Name: chunks.NewID(), Day: b.cfg.LifecycleDay, Audit: b.cfg.Guard.Audit,
-			Log: b.deps.Logger, Now: b.deps.Now, Metrics: b.expired}
-		group.Go(func() { rules.Run(b.parts.Life) })
+			Log: b.deps.Logger, Now: b.deps.cutoff, Metrics: b.expired}
+		group.Go(func() {
+			if b.deps.awaitClock(b.parts.Life) {
+				rules.Run(b.parts.Life)
+			}
+		})
 		group.Go(func() { b.parts.Buckets.Keys.Run(b.parts.Life, b.deps.Logger) })
 	}
 	defer context.AfterFunc(ctx, b.stopServing)()

@@ -15,6 +15,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/http/httpx"
 	"weed/internal/security/auth"
 	"weed/internal/security/secret"
@@ -89,6 +90,8 @@ type Deps struct {
 	Users    SharedUsers             // that are mirrored with all buckets; nil: none are
 	// Secret returns the cluster's secret as it is now, which opens the keys of encrypted objects; nil: encryption is refused.
 	Secret func() *secret.Secret
+	// Clock is the trusted time, which Enrollment.Run gets from the masters; nil: Now is always trusted.
+	Clock *trustedtime.Clock
 }
 
 const (

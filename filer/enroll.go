@@ -49,7 +49,7 @@ type Enrollment struct {
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
-// If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names never waits.
+// If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names waits for no verdict.
 func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(context.Context) error) error {
 	deps, err := deps.withDefaults()
 	if err != nil {
@@ -60,8 +60,13 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 		return err
 	}
 	r := &storeReporter{Enrollment: e, store: deps.Store, can: capability.Of(deps.Store), alone: cfg.Alone, masters: masters, log: deps.Logger,
-		identity: identity.New(deps.Store, deps.Logger, deps.Now)}
+		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps}
+	stopClock := func() {}
+	if deps.Clock != nil {
+		stopClock = r.fetchClock(ctx, cfg.Masters)
+	}
 	if err := r.awaitVerdict(ctx); err != nil {
+		stopClock()
 		return errors.Join(err, masters.Close())
 	}
 	serving, stop := context.WithCancel(ctx)
@@ -73,6 +78,7 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 	}()
 	err = serve(serving)
 	stop()
+	stopClock()
 	refusal := <-refused
 	if refusal == nil {
 		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastReportTime)
@@ -94,6 +100,10 @@ type storeReporter struct {
 	masters  *client.Client
 	log      *slog.Logger
 	identity *identity.Identity
+	deps     *Deps
+
+	expires  bool      // see wire.ClockReport
+	searched time.Time // when expires was found out
 
 	report   wire.StoreReport
 	warnings []wire.StoreWarning // that were logged
@@ -215,7 +225,11 @@ func (r *storeReporter) noteDegraded(text string) {
 
 // send reports, and follows the verdict.
 func (r *storeReporter) send(ctx context.Context) error {
+	r.report.Clock = r.reportClock(ctx)
 	verdict, err := r.masters.ReportStore(ctx, &r.report)
+	if r.deps.Clock != nil && (err == nil || errors.Is(err, client.ErrNoStores)) {
+		r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
+	}
 	switch {
 	case errors.Is(err, client.ErrNoStores): // such masters accept every store
 		r.report.Applies = false

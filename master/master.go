@@ -247,6 +247,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 		return fmt.Errorf("register metrics: %w", err)
 	}
 
+	m.leadership.LoadClock()
 	leading, stopLeading := context.WithCancel(context.Background())
 	followed := make(chan struct{})
 	go func() {

@@ -77,6 +77,7 @@ func (s *Server) newExchange(ctx *fasthttp.RequestCtx) *exchange {
 	c := exchanges.Get().(*exchange)
 	c.id, c.span = httpx.Trace(ctx), httpx.Span(ctx)
 	c.server, c.http, c.Ctx, c.Now, c.Client = s, ctx, trace.With(c.span.With(s.life), c.id), s.now(), httpx.ClientOf(ctx)
+	c.Clock = s.buckets.Clock()
 	c.TLS = httpx.ClientTLS(ctx)
 	c.Rights, c.Reply, c.Document.Parsers = rights.New(c.Ctx, &c.Attempt, s.buckets), reply.To(ctx, c), s.parsers
 	return c

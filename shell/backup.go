@@ -23,19 +23,26 @@ type clusterBackup struct {
 	output
 }
 
-func (c *clusterBackup) Run(ctx context.Context, e *Env) error {
+// leaderForAdmin returns the address of the leader, for a request that only administrators may send.
+func leaderForAdmin(ctx context.Context, e *Env, request string) (string, error) {
 	masters, err := e.Client.ClusterStatus(ctx)
-	// The search for the leader needs less than the backup, so its refusal would name the wrong action.
+	// The search for the leader needs less than the request, so its refusal would name the wrong action.
 	if client.RefusalOf(err) == wire.RefusedNoAction {
-		return errors.New("a backup needs a lasting key with the action Admin, or the secret of the cluster (-secretFile)")
-	} else if err != nil {
+		return "", errors.New(request + " needs a lasting key with the action Admin, or the secret of the cluster (-secretFile)")
+	}
+	if err == nil && masters.Leader == "" {
+		err = errors.New("the masters have no leader: cluster.status shows which are down")
+	}
+	return masters.Leader, err
+}
+
+func (c *clusterBackup) Run(ctx context.Context, e *Env) error {
+	leader, err := leaderForAdmin(ctx, e, "a backup")
+	if err != nil {
 		return err
 	}
-	if masters.Leader == "" {
-		return errors.New("the masters have no leader: cluster.status shows which are down")
-	}
 	var run wire.BackupRun
-	if err := e.Client.PostJSON(ctx, masters.Leader, wire.PathBackupStart, struct{}{}, &run); err != nil {
+	if err := e.Client.PostJSON(ctx, leader, wire.PathBackupStart, struct{}{}, &run); err != nil {
 		return oldMaster(err)
 	}
 	if run.Joined {
@@ -44,7 +51,7 @@ func (c *clusterBackup) Run(ctx context.Context, e *Env) error {
 	path := wire.PathBackupRun + "?id=" + url.QueryEscape(run.ID)
 	err = e.poll(ctx, func() (progress string, done bool, err error) {
 		run = wire.BackupRun{}
-		err = e.Client.GetJSON(ctx, masters.Leader, path, &run)
+		err = e.Client.GetJSON(ctx, leader, path, &run)
 		return "", !run.Running, err
 	})
 	if err != nil {

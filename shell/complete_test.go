@@ -13,8 +13,8 @@ func TestComplete(t *testing.T) {
 	for _, c := range []struct{ line, head, candidates, tail string }{
 		{"coll|", "", "collection.delete collection.list", ""},
 		{"|", "", strings.Join(b.names(), " "), ""},
-		{"server.list; cl|", "server.list; ", "cluster.backup cluster.remove cluster.status cluster.transfer", ""},
-		{"'cl|", "", "cluster.backup cluster.remove cluster.status cluster.transfer", ""},
+		{"server.list; cl|", "server.list; ", "clock.confirm cluster.backup cluster.remove cluster.status cluster.transfer", ""},
+		{"'cl|", "", "clock.confirm cluster.backup cluster.remove cluster.status cluster.transfer", ""},
 		{"x|", "", "", ""},
 		{"nosuch |", "nosuch ", "", ""},
 		{"vol| -json", "", "volume.adopt volume.balance volume.check volume.copies volume.export volume.forget volume.fsck volume.grow volume.list volume.mark volume.move volume.reclaim volume.replicate volume.vacuum", " -json"},

@@ -90,7 +90,7 @@ func New(cfg Config) *Shell {
 
 // catalogue joins the commands of all nouns. Callers share the list, and do not change it.
 var catalogue = sync.OnceValue(func() []Spec {
-	specs := slices.Concat(generalCommands, statusCommands, storeCheckCommands, giveUpCommands, clusterCommands, backupCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3WebsiteCommands, s3EventCommands, s3PauseCommands, siteCommands, userCommands, oidcCommands, storeCommands)
+	specs := slices.Concat(generalCommands, statusCommands, storeCheckCommands, giveUpCommands, clusterCommands, backupCommands, clockCommands, collectionCommands, serverCommands, diskCommands, volumeCommands, copyCommands, erasureCommands, checkCommands, fsCommands, verifyCommands, contentCommands, s3KeyCommands, s3BucketCommands, s3VersionCommands, s3EncryptionCommands, s3AccessCommands, s3WebsiteCommands, s3EventCommands, s3PauseCommands, siteCommands, userCommands, oidcCommands, storeCommands)
 	slices.SortFunc(specs, func(a, b Spec) int { return strings.Compare(a.Name, b.Name) })
 	return specs
 })

@@ -12,7 +12,6 @@ import (
 
 	"weed/client"
 	"weed/internal/cluster/problems"
-	"weed/internal/text/amount"
 	"weed/internal/text/termtext"
 	"weed/internal/wire"
 )
@@ -205,7 +204,7 @@ func (r *statusReport) write(w io.Writer) {
 	if r.Backup.Time == 0 {
 		writeFact(w, "Backup", "None. To make one: "+r.style.Command("weed backup -all -to=DIRECTORY"))
 	} else {
-		writeFact(w, "Backup", amount.Age(time.Since(time.Unix(r.Backup.Time, 0)))+" ago. To check it: weed backup -verify -to=DIRECTORY")
+		writeFact(w, "Backup", problems.BackupAge(*r.Backup, time.Now())+". To check it: weed backup -verify -to=DIRECTORY")
 	}
 	writeFact(w, "Mirrors", mirrorLines(r.Mirrors)...)
 	fmt.Fprintln(w)

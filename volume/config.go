@@ -61,7 +61,7 @@ type Config struct {
 	StatePaths []string
 
 	Version  string               // of the program, for /status
-	Now      func() time.Time     // by which blobs expire; time.Now by default
+	Now      func() time.Time     // the machine's clock; time.Now by default
 	Guard    *httpx.Guard         // who may write, and the secret of the cluster; nil for everyone and none
 	Logger   *slog.Logger         // discards by default
 	Registry *prometheus.Registry // a new one by default

@@ -21,6 +21,9 @@ const (
 // clock was set back: other servers take what comes from a lower number for a message of an earlier life.
 func (s *Server) nextLife(store *storage.Store) uint64 {
 	now := uint64(time.Now().UnixNano())
+	if s.node.Clock.InDoubt(s.cfg.Now()) { // a number of the future would outlast the wrong clock
+		now = uint64(s.cutoff().UnixNano())
+	}
 	life := now
 	contents, err := store.KeptFiles(lifeName)
 	for _, content := range contents {

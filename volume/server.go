@@ -14,6 +14,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/iosched"
 	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
@@ -104,7 +105,7 @@ func (s *Server) assemble() {
 	s.scrub = scrubber
 	s.beat = heartbeat.New(heartbeat.Config{
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
-		Machine: cfg.Machine, Machines: cfg.Machines,
+		Machine: cfg.Machine, Machines: cfg.Machines, Now: cfg.Now,
 	}, s.node, s.reporting, s.scrub.Describe)
 	s.node.Changed, s.node.Cluster = s.beat.Kick, s.beat.Cluster
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
@@ -117,13 +118,13 @@ func (s *Server) assemble() {
 		return s.disks.Load().Turn(ctx, dir, class, bytes)
 	}
 	limit := &pause.Pacer{BytesPerSecond: cfg.CompactBytesPerSecond}
-	s.vacuum = vacuum.New(vacuum.Config{Limit: limit, Pulse: cfg.Pulse, Now: cfg.Now}, s.node, healer)
+	s.vacuum = vacuum.New(vacuum.Config{Limit: limit, Pulse: cfg.Pulse, Now: s.cutoff}, s.node, healer)
 	s.preparations = foreign.New(s.node)
 	s.network = shards.NewNetwork(s.node)
 	s.shards = shards.NewWorker(s.node, s.network, limit, len(cfg.Dirs))
 	s.shards.Damaged, s.scrub.Shards = s.scrub.Order, s.shards.Scrub
 	s.shards.IsLost, s.scrub.Changed = healer.IsLost, s.beat.Kick
-	s.expiry = expiry.New(expiry.Config{Pulse: cfg.Pulse, Now: cfg.Now}, s.node)
+	s.expiry = expiry.New(expiry.Config{Pulse: cfg.Pulse, Now: s.cutoff}, s.node)
 	proxy := s.proxying
 	if !cfg.ReadProxy {
 		proxy = nil
@@ -195,6 +196,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	var group sync.WaitGroup
 	group.Go(func() { s.beat.Run(beside, end) })
 	group.Go(func() { s.beat.WatchSpace(beside) })
+	group.Go(func() { s.keepClock(beside) })
 	group.Go(func() { s.scrub.Run(beside) })
 	group.Go(func() { s.vacuum.Run(beside) })
 	group.Go(func() { s.expiry.Run(beside) })
@@ -243,8 +245,8 @@ func (s *Server) openDisks(name string) (err error) {
 	cfg := &s.cfg
 	manager := disks.New(disks.Config{
 		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout, SharedDevice: cfg.SharedDevice,
-		Inherited: []string{lifeName, heartbeat.ClusterName},
-		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: cfg.Now, MinFreePercent: cfg.MinFreePercent, MinFreeBytes: cfg.MinFreeBytes,
+		Inherited: []string{lifeName, heartbeat.ClusterName, trustedtime.VolumeFile},
+		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: s.stamp, Cutoff: s.cutoff, MinFreePercent: cfg.MinFreePercent, MinFreeBytes: cfg.MinFreeBytes,
 			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network, Disk: cfg.Disk},
 	}, s.node)
 	store, err := manager.Open()
@@ -262,6 +264,7 @@ func (s *Server) openDisks(name string) (err error) {
 		s.node.Self = store.Rename(s.node.Self, name)
 	}
 	s.disks.Store(manager)
+	s.loadClock(store)
 	s.serveVolumes(store)
 	if err := manager.Serve(); err != nil {
 		defer manager.Close()

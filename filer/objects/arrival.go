@@ -237,7 +237,7 @@ func (m *mutation) replace(old, next *Object, latest bool) error {
 	if old != nil {
 		return m.rewrite(old, next, latest)
 	}
-	if next.Lock.Active(m.now) {
+	if next.Lock.Active(m.cutoff) {
 		m.locked = append(m.locked, next)
 	}
 	return m.place(next, latest)

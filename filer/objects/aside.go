@@ -154,7 +154,7 @@ func keptOf(row *store.Row) (*Kept, error) {
 func (l Link) Discard(ctx context.Context, list []*Kept) (int, error) {
 	c := store.Change{Frees: true}
 	for _, k := range list {
-		if !k.isRetained(l.b.now()) {
+		if !k.isRetained(l.b.cutoff()) {
 			c.Edits = append(c.Edits, store.Edit{Set: store.Aside, Name: store.Name{Key: k.Key, ID: k.ID}, Was: k.version, Do: store.Remove})
 			k.letGo(&c)
 		}

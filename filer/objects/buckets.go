@@ -12,6 +12,7 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/meta/capability"
 	"weed/internal/task/lanes"
 	"weed/internal/task/retry"
@@ -50,7 +51,8 @@ type Upload struct {
 type Buckets struct {
 	rows    store.Buckets
 	blobs   Blobs
-	now     func() time.Time
+	machine func() time.Time
+	clock   *trustedtime.Clock
 	catalog catalog
 	crypter crypter
 
@@ -76,8 +78,8 @@ func Open(s store.Store, blobs Blobs, now func() time.Time) (*Buckets, error) {
 
 // New is Open without access to the store's settings. The buckets read all formats, and write only the first.
 func New(rows store.Buckets, blobs Blobs, now func() time.Time) *Buckets {
-	b := &Buckets{rows: rows, blobs: blobs, now: now, catalog: catalog{rows: rows, can: capability.OfBuckets(rows)}, crypter: crypter{hashes: newHashes()}}
-	b.contents = contents{blobs: blobs, rows: rows, crypter: &b.crypter, now: now}
+	b := &Buckets{rows: rows, blobs: blobs, machine: now, catalog: catalog{rows: rows, can: capability.OfBuckets(rows)}, crypter: crypter{hashes: newHashes()}}
+	b.contents = contents{blobs: blobs, rows: rows, crypter: &b.crypter, now: b.now}
 	b.keys = Keys{crypter: &b.crypter, ringReadAfter: &sync.Map{}, b: b}
 	b.events = Events{queues: b.catalog.can.Queues, written: make(chan struct{}, 1), b: b}
 	return b

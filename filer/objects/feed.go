@@ -158,7 +158,7 @@ func (k *fedKey) mutate(ctx context.Context, plan func(*mutation) error) error {
 // that are set aside. The home does not know that lock, so the version counts as unsent.
 func (k *fedKey) spare(m *mutation, old *Object, repairs bool) (*Object, error) {
 	unsent := k.isUnsent(m)
-	if err := old.Lock.permits(Lock{}, m.now, homeMay); err != nil && !repairs {
+	if err := old.Lock.permits(Lock{}, m.cutoff, homeMay); err != nil && !repairs {
 		if unsent = k.yields(m, old); !unsent {
 			return nil, err
 		}
@@ -220,7 +220,7 @@ func (k *fedKey) describe(ctx context.Context, s *Step) error {
 		if err = cmp.Or(err, m.fitsMirror(from)); err != nil {
 			return err
 		}
-		if old.Lock.permits(from.Lock, m.now, homeMay) != nil && k.yields(m, old) {
+		if old.Lock.permits(from.Lock, m.cutoff, homeMay) != nil && k.yields(m, old) {
 			return errSendAgain
 		}
 		next := *from
@@ -320,7 +320,7 @@ func (k *fedKey) makeWay(m *mutation, next *Object) (*Object, error) {
 
 // repairs reports whether next is a locked version again, in place of a content that is lost here. A readable content stays, whatever the home says.
 func (k *fedKey) repairs(m *mutation, old, next *Object) bool {
-	if !old.Lock.Active(m.now) || old.identity() != next.identity() || old.Lock.permits(next.Lock, m.now, homeMay) != nil {
+	if !old.Lock.Active(m.cutoff) || old.identity() != next.identity() || old.Lock.permits(next.Lock, m.cutoff, homeMay) != nil {
 		return false
 	}
 	_, err := k.withContent(m.ctx, Sum{}, old)

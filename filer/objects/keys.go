@@ -149,7 +149,7 @@ func (k Keys) searchBucket(ctx context.Context, in *Bucket, key *sse.Info, use *
 	if in.Encryption.Apply(sse.Choice{}).Key == key.Name {
 		use.DefaultOf = in.Name
 	}
-	now := k.b.now()
+	now := k.b.cutoff()
 	note := func(o *Object, locked bool) {
 		if o.veil == nil || !slices.Contains(key.Versions, o.veil.envelope.Version()) {
 			return

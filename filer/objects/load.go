@@ -98,7 +98,7 @@ func (b *Buckets) LoadRow(ctx context.Context, bucket string, set store.Set, row
 		if m.in.Versioning == Unversioned && (set == store.History || next.DeleteMarker || next.lineage != lineage{}) {
 			return ErrNotVersioned
 		}
-		if next.Lock.Active(m.now) && !m.in.Locking.Enabled {
+		if next.Lock.Active(m.cutoff) && !m.in.Locking.Enabled {
 			return ErrNoLocking
 		}
 		return m.loadVersion(next)
@@ -174,7 +174,7 @@ func (v Versions) Has(ctx context.Context, bucket string, set store.Set, row *st
 
 // EachLocked calls visit for the versions of a bucket that are locked now, with their contents.
 func (v Versions) EachLocked(ctx context.Context, bucket string, visit func(o *Object, upload string) error) error {
-	all, now := below("", ""), v.b.now()
+	all, now := below("", ""), v.b.cutoff()
 	all.Bodies = true
 	for one, err := range v.scan(ctx, bucket, all, false) {
 		if err == nil && one.Lock.Active(now) {

@@ -21,7 +21,8 @@ type mutation struct {
 	b      *Buckets
 	in     *Bucket
 	by     writer
-	now    time.Time
+	now    time.Time // for new data
+	cutoff time.Time // by which locks end
 	may    Overrides
 	change store.Change
 	locked []*Object // whose chunks must be protected first
@@ -43,7 +44,8 @@ func (b *Buckets) mutate(ctx context.Context, by writer, bucket string, plan fun
 	}
 	var again bool
 	err = retry.While(func(error) bool { return again }, func() error {
-		m := &mutation{ctx: ctx, b: b, in: in, by: by, now: b.now()}
+		now := b.machine()
+		m := &mutation{ctx: ctx, b: b, in: in, by: by, now: b.clock.Stamp(now), cutoff: b.clock.Cutoff(now)}
 		err := b.catalog.admit(ctx, by, in)
 		if message, fenced := by.(asMirror); fenced && err == nil && again {
 			err = message.holds(ctx, b.rows, bucket)
@@ -218,7 +220,7 @@ func (m *mutation) destroy(o *Object) error {
 	if o.lacksContent() {
 		return errPartial
 	}
-	if err := o.Lock.permits(Lock{}, m.now, Overrides{Governance: m.may.Governance}); err != nil {
+	if err := o.Lock.permits(Lock{}, m.cutoff, Overrides{Governance: m.may.Governance}); err != nil {
 		return err
 	}
 	m.at(o, store.Remove)
@@ -237,16 +239,16 @@ func (m *mutation) destroy(o *Object) error {
 
 // rewrite replaces a version by another one with the same id. Content that next does not share with old is deleted.
 func (m *mutation) rewrite(old, next *Object, latest bool) error {
-	if err := old.Lock.permits(next.Lock, m.now, m.may); err != nil {
+	if err := old.Lock.permits(next.Lock, m.cutoff, m.may); err != nil {
 		return err
 	}
 	if !m.spares && !old.hasContentOf(next) {
-		if err := old.Lock.permits(Lock{}, m.now, Overrides{}); err != nil {
+		if err := old.Lock.permits(Lock{}, m.cutoff, Overrides{}); err != nil {
 			return err
 		}
 		old.without(next).letGo(&m.change)
 	}
-	if next.Lock.Active(m.now) && !old.Lock.Active(m.now) {
+	if next.Lock.Active(m.cutoff) && !old.Lock.Active(m.cutoff) {
 		if err := m.b.Keys().keeps(m.ctx, m.in, next); err != nil {
 			return err
 		}
@@ -265,7 +267,7 @@ func (m *mutation) add(latest, next *Object) (err error) {
 		if next.Lock, err = m.in.Locking.lockOf(next.Lock, m.now); err != nil {
 			return err
 		}
-		if next.Lock.Active(m.now) {
+		if next.Lock.Active(m.cutoff) {
 			m.locked = append(m.locked, next)
 		}
 	}

@@ -48,14 +48,14 @@ func (l Link) probeVolume(ctx context.Context, p prober, fid blob.FileID) error 
 	if fid.Volume == 0 { // a gap, or a content that is stored in its row
 		return nil
 	}
-	began := l.b.now()
+	began := l.b.machine()
 	if known, found := l.b.probed.Load(fid.Volume); found && began.Before(known.(probedVolume).until) {
 		return known.(probedVolume).err
 	}
 	asking, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
 	err := p.Probe(asking, fid)
-	if now := l.b.now(); ctx.Err() == nil && !errors.Is(err, ErrGone) { // a missing blob says nothing about the others
+	if now := l.b.machine(); ctx.Err() == nil && !errors.Is(err, ErrGone) { // a missing blob says nothing about the others
 		l.b.probed.Store(fid.Volume, probedVolume{err, now.Add(max(probeLife, probeShare*now.Sub(began)))})
 	}
 	return err

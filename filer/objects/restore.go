@@ -213,8 +213,8 @@ func (m *mutation) join(how joining, next Object, saved, latest *Object) error {
 	if next.veil == nil && !next.DeleteMarker && m.in.Encryption.Mode != sse.None {
 		return ErrNowEncrypted
 	}
-	if m.in.Locking.Enabled && saved.Lock.Active(m.now) {
-		if next.Lock = saved.Lock; !next.Lock.Until.After(m.now) {
+	if m.in.Locking.Enabled && saved.Lock.Active(m.cutoff) {
+		if next.Lock = saved.Lock; !next.Lock.Until.After(m.cutoff) {
 			next.Lock = Lock{Hold: true}
 		}
 	}

@@ -29,6 +29,9 @@ type Records struct {
 	Replication string `json:"replication,omitempty"` // the default for new volumes
 	// Raised has the replication that was asked for, of each volume whose superblock has a higher one for the sake of its shards.
 	Raised map[uint32]string `json:"raised,omitempty"`
+
+	// Clock is for the run of a backup, and is not saved. Releases up to 0.6.0 send none.
+	Clock TrustedTime `json:"clock,omitzero"`
 }
 
 // Policies are the policies of erasure coding that an operator has set.

@@ -56,6 +56,7 @@ type Overview struct {
 	// StoreWarnings concern the metadata stores.
 	StoreWarnings []StoreWarning `json:"storeWarnings,omitempty"`
 	Backup        BackupStatus   `json:"backup,omitzero"`
+	Clock         ClockStatus    `json:"clock,omitzero"`
 	// DueBytes is the garbage in copies that have reached GarbageThreshold.
 	DueBytes         uint64  `json:"dueBytes"`
 	GarbageThreshold float64 `json:"garbageThreshold"`

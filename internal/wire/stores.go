@@ -48,6 +48,8 @@ type StoreReport struct {
 	Leaves bool `json:"leaves,omitempty"` // the server stops in order
 	// Deleted are buckets of the last verdict that no longer exist.
 	Deleted []LockedBucket `json:"deleted,omitempty"`
+	// Clock is nil from releases up to 0.6.0.
+	Clock *ClockReport `json:"clock,omitempty"`
 }
 
 // A FormerStore is a store that is at hand, so it is not lost.
@@ -71,6 +73,7 @@ type StoreVerdict struct {
 	LeavesFormer bool `json:"leavesFormer,omitempty"`
 	// Locked are some of the buckets for which the masters protect collections. Each verdict has others.
 	Locked []LockedBucket `json:"locked,omitempty"`
+	Clock  TrustedTime    `json:"clock,omitzero"`
 }
 
 // A LockedBucket is a bucket with object lock.

@@ -233,6 +233,8 @@ type Heartbeat struct {
 	// stands for. Each heartbeat lists all of them.
 	Former    string      `json:"former,omitempty"`
 	Inherited []Inherited `json:"inherited,omitempty"`
+	// Clock is nil from releases up to 0.6.0.
+	Clock *ClockReport `json:"clock,omitempty"`
 	// Leaving says that the server is shutting down: it takes no more requests after this.
 	Leaving bool `json:"leaving,omitempty"`
 }
@@ -325,6 +327,8 @@ type HeartbeatReply struct {
 	Resend bool `json:"resend,omitempty"`
 	// Later says that others come first: the server asks again with its next heartbeat, which tells nothing of volumes.
 	Later bool `json:"later,omitempty"`
+	// Clock is the leader's trusted time.
+	Clock TrustedTime `json:"clock,omitzero"`
 	// Packed says that the master knows PathHeartbeatPacked.
 	Packed bool `json:"packed,omitempty"`
 }

@@ -17,6 +17,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/filer"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/meta/capability"
 
 	"weed/cmd/internal/consul"
@@ -184,7 +185,8 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if measured := capability.Of(s).Metrics; measured != nil {
 		measured.Register(registry)
 	}
-	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Secret: keys.secret, Console: toConsole}
+	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Secret: keys.secret, Console: toConsole,
+		Clock: trustedtime.NewAwaiting()}
 	if keys.ring != nil {
 		deps.Users = keys.ring
 	}

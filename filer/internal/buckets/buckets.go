@@ -16,6 +16,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/task/pause"
 )
 
@@ -27,6 +28,7 @@ type Service struct {
 	Rules      *rules.Book
 	Log        *slog.Logger
 	Now        func() time.Time
+	Clock      *trustedtime.Clock // may be nil
 	ChunkBytes int64
 	Masters    *client.Client
 	Impatient  *client.Client // repeats no request
@@ -46,7 +48,7 @@ func (b *Service) Objects() (*objects.Buckets, error) {
 			return nil, err
 		}
 		all.ConfirmHomes(b.ConfirmHome)
-		b.objects.CompareAndSwap(nil, all.WithKeys(b.Keys))
+		b.objects.CompareAndSwap(nil, all.WithKeys(b.Keys).WithClock(b.Clock))
 	}
 	return b.objects.Load(), nil
 }
@@ -124,7 +126,7 @@ func (b *Service) AbortIdleUploads(ctx context.Context, idle, interval time.Dura
 		return
 	}
 	for wait := min(time.Minute, interval); pause.For(ctx, wait); wait = interval {
-		err := all.AbortIdle(ctx, b.Now().Add(-idle), func(bucket string, u *objects.OpenUpload) {
+		err := all.AbortIdle(ctx, b.Clock.Cutoff(b.Now()).Add(-idle), func(bucket string, u *objects.OpenUpload) {
 			b.Log.Info("an idle upload was aborted", "bucket", bucket, "key", u.Key, "upload", u.ID, "begun", u.Modified)
 		})
 		if err != nil && ctx.Err() == nil {

@@ -111,7 +111,7 @@ func (c *Conversion) add(ctx context.Context, path store.Path, rec *store.Record
 	}
 	file := store.TreeFile{Path: path, Was: rec.Version}
 	e, err := tree.Decode(rec.Value)
-	if err == nil && e.Expired(c.service.Now()) {
+	if err == nil && e.Expired(c.service.Files.Now().Cutoff) {
 		return nil // it is removed with the directory
 	}
 	key := strings.TrimPrefix(string(path), string(c.dir)+"/")

@@ -14,6 +14,7 @@ import (
 	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
 )
@@ -106,6 +107,7 @@ type claims struct {
 	stripes  uint32
 	cleaner  *cleaner
 	now      func() time.Time
+	clock    *trustedtime.Clock // for the ends of claims, which other filers read
 	pace     pace
 
 	mu    sync.Mutex
@@ -228,7 +230,7 @@ func (c *claims) make(ctx context.Context, at Placement, avoid blob.VolumeID) (*
 		leftBytes: cmp.Or(max(a.MostBytes, 0), math.MaxInt64)}
 	c.pace.set(a.BytesPerSecond)
 	err := c.store.AddClaim(ctx, store.Claim{ID: n.id, Owner: c.owner, FID: first.String(), Count: n.count,
-		Until: c.now().Add(c.lifetime)})
+		Until: c.clock.Trusted(c.now()).Add(c.lifetime)})
 	if err != nil {
 		c.cleaner.release(n.id, 0) // the failed call may still have taken effect
 		return nil, fmt.Errorf("reserve fids: %w", err)
@@ -320,7 +322,7 @@ func (c *claims) renew(ctx context.Context) {
 		case <-tick.C:
 		}
 		now := c.now()
-		err := c.store.RenewClaims(ctx, c.owner, now.Add(c.lifetime))
+		err := c.store.RenewClaims(ctx, c.owner, c.clock.Trusted(now).Add(c.lifetime))
 		if err == nil {
 			renewed = now
 		}
@@ -342,7 +344,7 @@ func (c *claims) clean(ctx context.Context, all bool) error {
 	}
 	var errs []error
 	for _, k := range list {
-		if k.Owner == c.owner || !all && c.now().Before(k.Until) {
+		if k.Owner == c.owner || !all && c.clock.Cutoff(c.now()).Before(k.Until) {
 			continue
 		}
 		if err := c.store.ReleaseClaim(ctx, k.ID, k.Count); err != nil {

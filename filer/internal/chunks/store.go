@@ -13,6 +13,7 @@ import (
 	"weed/client"
 	"weed/filer/internal/buffers"
 	"weed/filer/store"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/meta/capability"
 	"weed/internal/task/lanes"
 	"weed/internal/task/outage"
@@ -31,6 +32,7 @@ type Config struct {
 	Log      *slog.Logger
 	Troubles *outage.Set
 	Now      func() time.Time
+	Clock    *trustedtime.Clock // may be nil
 
 	FillTime     time.Duration // after this time a partly filled chunk is stored
 	ClaimTime    time.Duration // how long the claims of a stopped process stay valid
@@ -68,7 +70,7 @@ func New(cfg Config) *Store {
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
 	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), near: cfg.Near, lifetime: cfg.ClaimTime, cleaner: s.cleaner,
 		stripes: uint32(max(fewestStripes, cfg.Buffers.Total()/stripeBytes)),
-		now:     cfg.Now, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
+		now:     cfg.Now, clock: cfg.Clock, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
 	if s.can.Reads != nil {
 		s.can.Reads.ShareReads(s.reads.among)
 	}

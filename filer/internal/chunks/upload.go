@@ -77,7 +77,7 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 			if s.cfg.Troubles.Any() {
 				s.cfg.Troubles.Note(&serverSilent, taken.claim.host, nil, "server", taken.claim.host)
 			}
-			return codec.Chunk{FID: taken.fid, Size: int64(len(data)), Mtime: s.cfg.Now().UnixNano(), ETag: unquote(done.ETag)}, taken, nil
+			return codec.Chunk{FID: taken.fid, Size: int64(len(data)), Mtime: s.cfg.Clock.Stamp(s.cfg.Now()).UnixNano(), ETag: unquote(done.ETag)}, taken, nil
 		}
 		s.claims.abandon(taken)
 		if ctx.Err() != nil {

@@ -15,6 +15,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/wire"
 )
 
@@ -27,6 +28,7 @@ type Checker struct {
 	Buckets *buckets.Service
 	Log     *slog.Logger
 	Now     func() time.Time
+	Clock   *trustedtime.Clock // may be nil
 
 	KeysAtOnce int64         // blobs that one walk of the tree is compared with; 0 means 8 million
 	RetryPause time.Duration // delay before the second attempt to list a volume, doubled after each attempt; 0 means one second
@@ -55,7 +57,7 @@ func (c *Checker) Begin(opts Options, unreadable io.Reader) (*Run, error) {
 		c.running.Unlock()
 		return nil, err
 	}
-	v := &Run{checker: c, opts: opts, unreadable: fids, began: time.Now(), volumes: make(map[blob.VolumeID]*volumeState),
+	v := &Run{checker: c, opts: opts, unreadable: fids, began: time.Now(), cutoff: c.Clock.Cutoff(time.Now()), volumes: make(map[blob.VolumeID]*volumeState),
 		dangling: make(map[store.Path]danglingFile), candidates: make(map[blob.VolumeID][]needle)}
 	v.phase.Store("check")
 	return v, nil

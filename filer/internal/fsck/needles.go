@@ -145,7 +145,7 @@ func (v *Run) listVolume(ctx context.Context, volume *client.Volume) error {
 			one.state = lost
 		} else if v.marks.Owns(n.Pair) {
 			one.state = ours
-			if n.AppendedAt != 0 && v.began.Sub(time.Unix(0, n.AppendedAt)) >= v.opts.Grace {
+			if n.AppendedAt != 0 && v.cutoff.Sub(time.Unix(0, n.AppendedAt)) >= v.opts.Grace {
 				one.state |= old
 			}
 		}

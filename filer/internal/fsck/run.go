@@ -42,6 +42,7 @@ type Run struct {
 	checker *Checker
 	opts    Options
 	began   time.Time
+	cutoff  time.Time // the trusted time at the beginning, from which Grace counts back
 	emit    func(*wire.VerifyEvent)
 	result  wire.VerifyResult // used only by the goroutine that calls run
 	marks   *chunks.Marks

@@ -99,7 +99,7 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 		}
 		s.fids = append(s.fids, fid)
 	}
-	if len(s.fids) == 0 || e.Expired(v.checker.Now().Add(clockSkew)) {
+	if len(s.fids) == 0 || e.Expired(v.checker.Clock.Trusted(v.checker.Now()).Add(clockSkew)) {
 		return nil
 	}
 	v.suspects = append(v.suspects, s)

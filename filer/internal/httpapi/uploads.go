@@ -28,6 +28,15 @@ import (
 // store see the upload, its chunks are never lost or leaked, and it expires.
 const uploadsDir store.Path = "/.weed/uploads"
 
+// HasUploads reports whether a store has a resumable upload.
+func HasUploads(ctx context.Context, s store.Store) (bool, error) {
+	list, err := s.List(ctx, uploadsDir, store.ListOptions{Limit: 1})
+	if tree.IsNotFound(err) {
+		return false, nil
+	}
+	return len(list) > 0, err
+}
+
 // Keys that an open upload stores in Entry.Extended, besides the file's own headers.
 const (
 	tusPath     = "Tus-Path"
@@ -236,7 +245,7 @@ func (a tusRoutes) complete(ctx context.Context, u *openUpload) error {
 		if err = q.Condition.CheckTarget(old, err); err != nil && !tree.IsNotFound(err) {
 			return err
 		}
-		e, effects, err := q.Compose(a.Now(), u.entry.Mime, &chunks.Pending{Chunks: u.entry.Chunks}, old)
+		e, effects, err := q.Compose(a.Files.Now(), u.entry.Mime, &chunks.Pending{Chunks: u.entry.Chunks}, old)
 		if err != nil {
 			return err
 		}

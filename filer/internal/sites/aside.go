@@ -49,7 +49,7 @@ func (a *admin) listAside(ctx context.Context) error {
 			continue
 		}
 		one := wire.SetAside{ID: hex.EncodeToString([]byte(k.ID)), Key: k.Key, Kind: kindNames[k.Kind], Version: k.VersionID, Size: k.Size, At: k.At,
-			Unsent: k.Unsent, RetainedUntil: k.RetainedUntil(a.Now())}
+			Unsent: k.Unsent, RetainedUntil: k.RetainedUntil(a.Clock.Cutoff(a.Now()))}
 		if k.Kind == objects.KeptVersion && k.DeleteMarker {
 			one.Kind = "marker"
 		}

@@ -22,7 +22,7 @@ func newToken(now time.Time) string { return strconv.FormatInt(now.Unix(), 10) +
 func hasLapsed(token string, now time.Time) bool {
 	text, _, _ := strings.Cut(token, "-")
 	issued, _ := strconv.ParseInt(text, 10, 64)
-	return now.Sub(time.Unix(issued, 0)) > 2*promoteTime
+	return now.Sub(time.Unix(issued, 0)) > 2*promoteTime || time.Unix(issued, 0).Sub(now) > 2*maxSkew // or a clock was ahead
 }
 
 // setToken asks the home of a mirror to hand over. The token "" withdraws that.

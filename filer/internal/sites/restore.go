@@ -74,7 +74,7 @@ func (r *restorer) count(key string, action objects.RewindAction, bytes int64, f
 // recover gives each key its state at the time Since.
 func (r *restorer) recover(ctx context.Context) error {
 	// Without the versions that have expired, an overwritten key would look like a new key, and would be deleted.
-	if oldest := r.Now().AddDate(0, 0, -r.r.keepDays()); r.Since.Before(oldest) {
+	if oldest := r.Clock.Trusted(r.Now()).AddDate(0, 0, -r.r.keepDays()); r.Since.Before(oldest) {
 		return fmt.Errorf("this site keeps what is set aside for %d days, so it can't go back beyond %s. -restore without -since copies all that is left",
 			r.r.keepDays(), oldest.UTC().Format(time.RFC3339))
 	}

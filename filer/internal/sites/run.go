@@ -185,7 +185,8 @@ func (r *runner) verifyIfDue(ctx context.Context, s *session) {
 	if !last.IsEqual() { // a difference that has been repaired must not be reported for a day
 		every = time.Hour
 	}
-	if err != nil || !p.Copied || r.Now().Sub(p.Compared) < verifyEvery && last.At.IsZero() || r.Now().Sub(last.At) < every || !r.daily.TryLock() {
+	// A time far in the future comes from a wrong clock, and must not postpone the comparison.
+	if err != nil || !p.Copied || r.Now().Sub(p.Compared).Abs() < verifyEvery && last.At.IsZero() || r.Now().Sub(last.At).Abs() < every || !r.daily.TryLock() {
 		return
 	}
 	defer r.daily.Unlock()

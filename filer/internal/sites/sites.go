@@ -24,6 +24,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/security/secret"
 	"weed/internal/task/retry"
@@ -49,6 +50,7 @@ type Service struct {
 	Users     Users                                        // nil: users are not mirrored
 	Log       *slog.Logger
 	Now       func() time.Time
+	Clock     *trustedtime.Clock // may be nil
 
 	dial      func(*site) (peer, error) // nil: HTTP
 	peers     httpPeers

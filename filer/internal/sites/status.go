@@ -114,7 +114,7 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 	if l.Copied {
 		link.CompleteAsOf = l.Oldest
 	}
-	if last, found := get[refusal](n, noteRefused); found && now.Sub(last.At) < refusedFor {
+	if last, found := get[refusal](n, noteRefused); found && now.Sub(last.At).Abs() < refusedFor {
 		link.Failing = []wire.FailingKey{last.FailingKey}
 	}
 	o, offered := get[offer](n, noteOffer)
@@ -129,7 +129,7 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 			"If the other site is a mirror too, run site.promote -force at the site with the better state"
 	case n.term == "":
 		link.Problem = "no home sends to this mirror: site.mirror at the home starts again, and site.promote -force or site.unlink here opens the bucket"
-	case heard && now.Sub(l.At) > silentAfter:
+	case heard && now.Sub(l.At).Abs() > silentAfter:
 		link.Problem = "the home has not called since " + l.At.UTC().Format(time.RFC3339) + ": it is down or cut off, or no longer has the bucket"
 	default:
 		link.Problem = n.unreadable()

@@ -188,7 +188,7 @@ func (s *Service) sweep(ctx context.Context) error {
 		return err
 	}
 	list, err := s.allBuckets(ctx)
-	before := s.Now().AddDate(0, 0, -r.keepDays())
+	before := s.Clock.Cutoff(s.Now()).AddDate(0, 0, -r.keepDays())
 	for i := range list {
 		if site := list[i].Site; site.Role != "" {
 			b, _ := s.bucket(list[i].Name) // the store has buckets

@@ -38,7 +38,7 @@ func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write, overwrite bo
 		return err
 	}
 	_, err = t.Commit(ctx, &in, Change{Path: q.Path, Check: free, Compose: func(old *Entry) (*Entry, store.Effects, error) {
-		made, effects, err := q.Compose(t.now(), e.Mime, &in, old)
+		made, effects, err := q.Compose(t.Now(), e.Mime, &in, old)
 		if err != nil {
 			return nil, effects, err
 		}

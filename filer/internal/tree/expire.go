@@ -111,7 +111,7 @@ func (x *expiry) visit(path store.Path, rec *store.Record) error {
 		x.tree.log.Error("an entry is damaged", "path", string(path), "error", err)
 		return nil
 	}
-	if e.Expired(x.tree.now()) {
+	if e.Expired(x.tree.cutoff()) {
 		x.due = append(x.due, purge{path, rec.Version, e.FIDs()})
 	}
 	return nil

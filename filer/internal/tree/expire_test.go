@@ -47,7 +47,7 @@ func TestExpiryContinuesAfterRestarts(t *testing.T) {
 		run := func() {
 			ctx, cancel := context.WithTimeout(t.Context(), expireFirst+3*time.Minute)
 			defer cancel()
-			New(s, nil, slog.New(slog.DiscardHandler), time.Now).expireAll(ctx, time.Hour)
+			New(s, nil, slog.New(slog.DiscardHandler), time.Now, nil).expireAll(ctx, time.Hour)
 		}
 		if run(); len(s.listed) > 3*60/(expireRest+1)+1 {
 			t.Errorf("a slow store got %d listings in three minutes", len(s.listed))

@@ -56,7 +56,7 @@ func (t *Tree) List(ctx context.Context, l PageQuery, visit func(name string, e 
 		if err != nil {
 			return last, false, err
 		}
-		now := t.now()
+		now := t.cutoff()
 		for _, rec := range list {
 			opts.After = rec.Name
 			if l.Dir == "/" && IsReserved(Join(l.Dir, rec.Name)) {
@@ -104,7 +104,7 @@ func (t *Tree) Walk(ctx context.Context, dir store.Path, visit func(store.Path, 
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		if e.Expired(t.now()) || IsReserved(path) {
+		if e.Expired(t.cutoff()) || IsReserved(path) {
 			return nil
 		}
 		return visit(path, e)

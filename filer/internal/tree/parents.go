@@ -58,6 +58,6 @@ func (t *Tree) ensureOnce(ctx context.Context, path store.Path) error {
 	if err := t.ensureOnce(ctx, parent(path)); err != nil {
 		return err
 	}
-	_, err = t.store.Put(ctx, path, 0, store.Record{Dir: true, Value: NewDirectory(t.now()).Encode()}, store.Effects{})
+	_, err = t.store.Put(ctx, path, 0, store.Record{Dir: true, Value: NewDirectory(t.Now().Stamp).Encode()}, store.Effects{})
 	return err
 }

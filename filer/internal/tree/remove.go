@@ -68,7 +68,7 @@ func (t *Tree) removeExpired(ctx context.Context, dir store.Path) (all bool, err
 			if err != nil {
 				return false, fmt.Errorf("%s: %w", Join(dir, rec.Name), err)
 			}
-			if !e.Expired(t.now()) {
+			if !e.Expired(t.cutoff()) {
 				return false, nil
 			}
 			err = t.store.Remove(ctx, Join(dir, rec.Name), rec.Version, store.Effects{Drops: e.FIDs()})

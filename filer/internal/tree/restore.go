@@ -18,7 +18,7 @@ var errKept = errors.New("a file is there")
 
 // Restore writes a saved entry at q.Path. A file gets new chunks from content.
 func (t *Tree) Restore(ctx context.Context, q *Write, saved *Entry, item *wire.RestoreItem, content io.Reader) (wire.RestoreOutcome, error) {
-	if q.Path == "/" || saved.Expired(t.now()) {
+	if q.Path == "/" || saved.Expired(t.cutoff()) {
 		return wire.Skipped, nil
 	}
 	free := func(old *Entry, err error) error {
@@ -49,7 +49,7 @@ func (t *Tree) Restore(ctx context.Context, q *Write, saved *Entry, item *wire.R
 		return "", fmt.Errorf("%w: the content has %d bytes instead of %d", chunks.ErrSource, in.Size, saved.Size())
 	}
 	_, err = t.Commit(ctx, &in, Change{Path: q.Path, Check: free, Compose: func(old *Entry) (*Entry, store.Effects, error) {
-		made, effects, err := q.Compose(t.now(), saved.Mime, &in, old)
+		made, effects, err := q.Compose(t.Now(), saved.Mime, &in, old)
 		if err == nil {
 			made.describeAs(saved, q)
 			made.Crtime, made.Expires, made.MD5 = saved.Crtime, saved.Expires, saved.MD5

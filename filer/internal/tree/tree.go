@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/meta/capability"
 )
 
@@ -20,15 +21,30 @@ type Tree struct {
 	chunks  *chunks.Store
 	log     *slog.Logger
 	now     func() time.Time
+	clock   *trustedtime.Clock
 	moves   moves
 	purge   chan purge
 	expired atomic.Int64
 }
 
-// New returns the tree in a store. now is the clock for timestamps and expiry.
-func New(s store.Store, contents *chunks.Store, log *slog.Logger, now func() time.Time) *Tree {
-	return &Tree{store: s, chunks: contents, log: log, now: now, purge: make(chan purge, 1024)}
+// New returns the tree in a store. now is the machine's clock, and clock may be nil.
+func New(s store.Store, contents *chunks.Store, log *slog.Logger, now func() time.Time, clock *trustedtime.Clock) *Tree {
+	return &Tree{store: s, chunks: contents, log: log, now: now, clock: clock, purge: make(chan purge, 1024)}
 }
+
+// A Moment is the time of a write. Its two times differ while the clock is in doubt.
+type Moment struct {
+	Stamp  time.Time // of the new entry
+	Cutoff time.Time // by which the old entry may have expired
+}
+
+// Now returns the present moment.
+func (t *Tree) Now() Moment {
+	now := t.now()
+	return Moment{t.clock.Stamp(now), t.clock.Cutoff(now)}
+}
+
+func (t *Tree) cutoff() time.Time { return t.clock.Cutoff(t.now()) }
 
 // Run removes expired entries until ctx ends. It walks the tree once in each interval.
 func (t *Tree) Run(ctx context.Context, interval time.Duration) {
@@ -66,7 +82,7 @@ func (t *Tree) Find(ctx context.Context, path store.Path) (*Entry, store.Version
 	if err != nil {
 		return nil, 0, fmt.Errorf("%s: %w", path, err)
 	}
-	if e.Expired(t.now()) {
+	if e.Expired(t.cutoff()) {
 		return e, rec.Version, store.ErrNotFound
 	}
 	return e, rec.Version, nil

@@ -37,7 +37,7 @@ func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pendi
 	return t.Commit(ctx, in, Change{
 		Path:    q.Path,
 		Check:   q.Condition.CheckTarget,
-		Compose: func(old *Entry) (*Entry, store.Effects, error) { return q.Compose(t.now(), mime, in, old) },
+		Compose: func(old *Entry) (*Entry, store.Effects, error) { return q.Compose(t.Now(), mime, in, old) },
 	}, old, version)
 }
 
@@ -81,13 +81,13 @@ func (t *Tree) Commit(ctx context.Context, in *chunks.Pending, c Change, old *En
 }
 
 // Compose builds the entry that results from the write and replaces old. old may be nil or expired.
-func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Entry) (*Entry, store.Effects, error) {
+func (q *Write) Compose(now Moment, mime string, in *chunks.Pending, old *Entry) (*Entry, store.Effects, error) {
 	mtime := q.Mtime
 	if mtime.IsZero() {
-		mtime = now
+		mtime = now.Stamp
 	}
 	var effects store.Effects
-	if old != nil && old.Expired(now) {
+	if old != nil && old.Expired(now.Cutoff) {
 		effects.Drops = old.FIDs()
 		old = nil
 	}
@@ -99,10 +99,10 @@ func (q *Write) Compose(now time.Time, mime string, in *chunks.Pending, old *Ent
 		}
 		return e, effects, err
 	}
-	e := &Entry{Mtime: mtime, Crtime: now, Mode: q.Mode, Mime: mime + in.Mime, Replication: q.Place.Replication,
+	e := &Entry{Mtime: mtime, Crtime: now.Stamp, Mode: q.Mode, Mime: mime + in.Mime, Replication: q.Place.Replication,
 		Collection: q.Place.Collection, TTL: q.TTL, MD5: in.MD5[:], Extended: q.Tags, Chunks: in.Chunks}
 	if d := q.TTL.Duration(); d > 0 {
-		if e.Expires = q.Started.Add(d).Unix(); e.Expired(now) {
+		if e.Expires = q.Started.Add(d).Unix(); e.Expired(now.Cutoff) {
 			return nil, store.Effects{}, fmt.Errorf("%w ttl: it expired before the upload had finished", ErrParameter)
 		}
 	}

@@ -18,11 +18,11 @@ func TestExpiredOnArrival(t *testing.T) {
 	now := time.Now()
 	q := Write{TTL: blob.TTL{Count: 5, Unit: blob.TTLMinute}, Started: now}
 	now = now.Add(4 * time.Minute)
-	if e, _, err := q.Compose(now, "", &chunks.Pending{}, nil); err != nil || e.Expires != q.Started.Add(5*time.Minute).Unix() {
+	if e, _, err := q.Compose(Moment{now, now}, "", &chunks.Pending{}, nil); err != nil || e.Expires != q.Started.Add(5*time.Minute).Unix() {
 		t.Errorf("%+v, %v", e, err)
 	}
 	now = now.Add(time.Minute)
-	if _, _, err := q.Compose(now, "", &chunks.Pending{}, nil); !errors.Is(err, ErrParameter) {
+	if _, _, err := q.Compose(Moment{now, now}, "", &chunks.Pending{}, nil); !errors.Is(err, ErrParameter) {
 		t.Error(err)
 	}
 }
@@ -31,10 +31,10 @@ func TestExpiredOnArrival(t *testing.T) {
 func TestAppendToAnother(t *testing.T) {
 	now := time.Now()
 	q := Write{Kind: Appends, TTL: blob.TTL{Count: 3, Unit: blob.TTLMinute}}
-	if _, _, err := q.Compose(now, "", &chunks.Pending{}, &Entry{}); !errors.Is(err, ErrLifetime) {
+	if _, _, err := q.Compose(Moment{now, now}, "", &chunks.Pending{}, &Entry{}); !errors.Is(err, ErrLifetime) {
 		t.Error(err)
 	}
-	if _, _, err := q.Compose(now, "", &chunks.Pending{}, &Entry{TTL: q.TTL}); err != nil {
+	if _, _, err := q.Compose(Moment{now, now}, "", &chunks.Pending{}, &Entry{TTL: q.TTL}); err != nil {
 		t.Error(err)
 	}
 }

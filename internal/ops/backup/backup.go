@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/meta/kv/boltkv"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
@@ -58,14 +59,15 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 		return result, err
 	}
 	var status wire.BackupStatus
-	j := &job{Options: &opts, cluster: c, repo: to}
+	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New()}
+	j.clock.Follow(records.Clock, time.Now())
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
 		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
 		loss := cmp.Or(j.unknownWrites, damageOf(result.Point))
 		if loss != nil { // the older points may be the last place with what the cluster has lost
 			opts.Keep = nil
 		}
-		result.Thinned, err = to.Thin(ctx, opts.Keep, time.Now())
+		result.Thinned, err = to.Thin(ctx, opts.Keep, j.clock.Cutoff(time.Now()))
 		if len(opts.Keep) == 0 && errors.Is(err, target.ErrRefused) { // a key that only adds leaves some drafts, and that is all
 			err = nil
 		} else if err != nil {
@@ -116,6 +118,7 @@ type job struct {
 	cluster *Cluster
 	repo    *repo.Repo
 	run     *repo.Run
+	clock   *trustedtime.Clock
 	stores  []*remote.Store
 	damage  error // of an earlier point
 
@@ -157,7 +160,7 @@ func (j *job) copyMoment(ctx context.Context) error {
 	p.Stores = slices.DeleteFunc(p.Stores, func(n repo.Names) bool {
 		return !slices.ContainsFunc(j.stores, func(s *remote.Store) bool { return s.ID == n.ID })
 	})
-	p.Time, p.Skipped = time.Now(), j.SkipStores
+	p.Time, p.Skipped = j.clock.Stamp(time.Now()), j.SkipStores
 	for _, s := range j.stores {
 		if err := j.copyNames(ctx, s); err != nil {
 			return err
@@ -181,6 +184,7 @@ func (j *job) copyMoment(ctx context.Context) error {
 			return errors.New("the masters were replaced during the backup: run it again")
 		}
 		if err == nil {
+			records.Clock = wire.TrustedTime{} // a restored store begins its own time
 			p.Masters = records
 		}
 		return err

@@ -33,6 +33,11 @@ func TestTamperingComesBeforeTheError(t *testing.T) {
 // emptyCluster has no stores and no volumes. reported is the last status that it has got.
 func emptyCluster(t *testing.T) (c *Cluster, reported *atomic.Pointer[wire.BackupStatus]) {
 	t.Helper()
+	return emptyClusterAt(t, wire.TrustedTime{})
+}
+
+func emptyClusterAt(t *testing.T, trusted wire.TrustedTime) (c *Cluster, reported *atomic.Pointer[wire.BackupStatus]) {
+	t.Helper()
 	reported = new(atomic.Pointer[wire.BackupStatus])
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == wire.PathBackupStatus {
@@ -42,7 +47,7 @@ func emptyCluster(t *testing.T) (c *Cluster, reported *atomic.Pointer[wire.Backu
 		}
 		switch r.URL.Path {
 		case wire.PathRecords:
-			_ = json.NewEncoder(w).Encode(wire.Records{Cluster: "000102030405060708090a0b0c0d0e0f"})
+			_ = json.NewEncoder(w).Encode(wire.Records{Cluster: "000102030405060708090a0b0c0d0e0f", Clock: trusted})
 		case "/cluster/status":
 			fmt.Fprintf(w, `{"Members":[{"Address":%q}]}`, r.Host)
 		default:
@@ -136,5 +141,19 @@ func TestABackupOf1970IsTheLatest(t *testing.T) {
 	})
 	if p, err := r.Find(t.Context(), time.Time{}); err != nil || p.Time.Unix() != 100 {
 		t.Errorf("a restore takes %+v, %v", p, err)
+	}
+}
+
+func TestBackupsWhileTheClockIsInDoubt(t *testing.T) {
+	for _, years := range []int{-10, 10} {
+		r, trusted := &repo.Repo{Target: target.Dir(t.TempDir())}, time.Now().AddDate(years, 0, 0).UnixMilli()
+		c, _ := emptyClusterAt(t, wire.TrustedTime{Time: trusted, Since: 1})
+		for range 2 {
+			earliest := max(trusted, time.Now().UnixMilli())
+			result, err := c.Backup(t.Context(), r, Options{Keep: repo.Keep{"": 1}})
+			if check(t, err); result.Point.Time.UnixMilli() < earliest || years < 0 && result.Thinned.Points > 0 {
+				t.Errorf("the trusted time is %+d years away: a point of %v, %+v", years, result.Point.Time, result.Thinned)
+			}
+		}
 	}
 }

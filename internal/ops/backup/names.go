@@ -76,7 +76,7 @@ func (s *namesScan) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.job.run.Draft.Time, s.names.LastID = time.Now(), changes.at.LastID
+	s.job.run.Draft.Time, s.names.LastID = s.job.clock.Stamp(time.Now()), changes.at.LastID
 	layer, rows := &repo.LayerWriter{Run: s.job.run}, changes.rows.Sorted()
 	for err == nil && rows.Next() {
 		err = cmp.Or(layer.Add(ctx, rows.Row), s.job.saveIfDue(ctx, nil))

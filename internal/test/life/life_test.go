@@ -233,7 +233,7 @@ var verbs = map[string]func(l *life, args []string){
 	"resume": onMachine((*life).resume), "fill": diskFault("fill", (*loopdisk.Disk).Fill), "freeze": diskFault("freeze", (*loopdisk.Disk).Freeze),
 	"fail": diskFault("fail", (*loopdisk.Disk).Fail), "unmount": diskFault("unmount", (*loopdisk.Disk).Unmount), "repair": onDisk((*life).repair),
 	"flip": (*life).flip, "rot": onDisk((*life).rot), "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
-	"sector": (*life).breakSector,
+	"sector": (*life).breakSector, "clock": (*life).bootWithWrongClock,
 
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,

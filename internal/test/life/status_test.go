@@ -113,11 +113,12 @@ func (l *life) attend() (status, error) {
 }
 
 // mayFollow leaves out the commands that take a disk out of the store. A disk that works again has to return by itself.
+// The operator confirms no wrong clock either.
 func (l *life) mayFollow(p problem) bool {
 	if strings.HasPrefix(p.Command, "weed disk ") && p.Dir != "" {
 		return slices.ContainsFunc(l.home.disks(), func(d *disk) bool { return d.Dir == p.Dir && d.isNew })
 	}
-	return p.Command != "" && !strings.HasPrefix(p.Command, "weed help")
+	return p.Command != "" && p.Kind != problems.ClockJumped && !strings.HasPrefix(p.Command, "weed help")
 }
 
 // follow pastes a command into a shell. If the command wants consent, the operator gives it.

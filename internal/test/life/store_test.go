@@ -138,7 +138,9 @@ func (s *store) addDisk(name string) {
 	s.machines[i].disks = append(s.machines[i].disks, d)
 }
 
-func (s *store) start(m *machine) {
+func (s *store) start(m *machine) { s.startAs(m, s.binary) }
+
+func (s *store) startAs(m *machine, program ...string) {
 	args := slices.Concat([]string{"server", m.dirsFlag(), "-ip=" + m.node.IP, "-s3", "-filer"}, shortDelays, s.flags)
 	if len(s.machines) > 1 {
 		s.givesFile, args = true, append(args, "-peers="+strings.Join(s.addresses(9333), ","))
@@ -153,7 +155,7 @@ func (s *store) start(m *machine) {
 	s.must(err)
 	defer func() { _ = log.Close() }()
 	fmt.Fprintln(log, "--- weed", strings.Join(args, " "))
-	m.process = m.node.Command(context.Background(), s.binary, args...)
+	m.process = m.node.Command(context.Background(), program[0], slices.Concat(program[1:], args)...)
 	m.process.Env = []string{"MINIO_ROOT_USER=" + adminKey, "MINIO_ROOT_PASSWORD=" + adminSecret}
 	m.process.Dir, m.process.Stdout, m.process.Stderr = s.dir, log, log
 	s.must(testcluster.StartTied(m.process))

@@ -41,10 +41,10 @@ const settleTime = 12 * time.Second
 func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []string {
 	s := &story{random: rand.New(rand.NewPCG(seed, 0)), disks: map[string][]string{}, lastDisk: map[string]int{}}
 	// A life that has everything hides some faults: each kind then happens too rarely, and another kind may repair its damage.
-	s.faults = s.some([]string{"kill", "powercut", "pause", "cut", "fill", "freeze", "fail", "late", "flip volumes", "flip metadata", "rollback"})
+	s.faults = s.some([]string{"kill", "powercut", "pause", "cut", "fill", "freeze", "fail", "late", "flip volumes", "flip metadata", "rollback", "clock"})
 	s.begin(layout, fromRelease && s.chance(3))
 	for s.length < length-3*settleTime {
-		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate, s.breakSector}
+		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate, s.breakSector, s.wrongClock}
 		if s.hasMirror {
 			episodes = append(episodes, s.useMirror, s.useMirror)
 		}
@@ -206,6 +206,16 @@ func (s *story) restartWithFaults() bool {
 		harmed = ""
 	}
 	s.startWithLateDisk(down, harmed)
+	return true
+}
+
+// wrongClock boots one machine or the whole store in another year.
+func (s *story) wrongClock() bool {
+	if !s.has("clock") {
+		return false
+	}
+	s.say("clock", pick(s, []string{"1970", "ahead"}), pick(s, []string{pick(s, s.machines), strings.Join(s.machines, " ")}))
+	s.length += 2 * settleTime
 	return true
 }
 

@@ -118,7 +118,7 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 	watcher := logInAt(t, m, key.AccessKey, key.Secret)
 	want(403, watcher.post("/ui/users", "do=change&name=watcher&rights=Admin"))
 	want(403, watcher.post("/ui/actions", "do=backup"))
-	for path, method := range map[string]string{"/backup/start": "POST", "/backup/run?id=a": "GET"} {
+	for path, method := range map[string]string{"/backup/start": "POST", "/backup/run?id=a": "GET", "/cluster/clock/confirm?date=2030-01-01": "POST"} {
 		want(401, Do(method, m.URL(path), ""))
 		if a := want(403, Do(method, m.URL(path), "", "Authorization: Bearer "+key.AccessKey+":"+key.Secret)); !bytes.Contains(a.Body, []byte("the action Admin")) {
 			t.Errorf("%s: %s", path, a.Body)

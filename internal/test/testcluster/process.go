@@ -22,13 +22,14 @@ const maxLogBytes = 256 << 10
 // Process is one weed, running or ended. Its methods may be called from several goroutines, but for those
 // that start it.
 type Process struct {
-	t    testing.TB
-	dir  string
-	wrap []string // what is put before weed, see Place
-	args []string
-	log  tail
-	cmd  *exec.Cmd
-	done chan struct{} // closed when the process has ended and its log is complete
+	t       testing.TB
+	dir     string
+	wrap    []string // what is put before weed, see Place
+	program []string
+	args    []string
+	log     tail
+	cmd     *exec.Cmd
+	done    chan struct{} // closed when the process has ended and its log is complete
 }
 
 // Start runs weed with args in an empty directory. The process is killed when the test ends, if not before.
@@ -45,7 +46,7 @@ func StartAt(t testing.TB, at Place, args ...string) *Process {
 
 func startIn(t testing.TB, dir string, wrap []string, args ...string) *Process {
 	t.Helper()
-	p := &Process{t: t, dir: dir, wrap: wrap, args: args}
+	p := &Process{t: t, dir: dir, wrap: wrap, program: []string{Binary(t)}, args: args}
 	p.run()
 	t.Cleanup(func() {
 		p.Kill()
@@ -59,7 +60,7 @@ func startIn(t testing.TB, dir string, wrap []string, args ...string) *Process {
 // run starts the process with p.args.
 func (p *Process) run() {
 	p.t.Helper()
-	words := slices.Concat(p.wrap, []string{Binary(p.t)}, p.args)
+	words := slices.Concat(p.wrap, p.program, p.args)
 	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Dir, cmd.Stderr, cmd.Stdout = p.dir, &p.log, &p.log
 	if err := StartTied(cmd); err != nil {

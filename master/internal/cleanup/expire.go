@@ -18,7 +18,7 @@ var notExpired = outage.Kind{Began: "could not delete an expired volume"}
 
 // expireVolumes deletes the volumes with a ttl in which every blob has expired. Volumes that are close to expiry get no new blobs.
 func (cl *Controller) expireVolumes() {
-	over := cl.term.Tree.Age(cl.term.Now())
+	over := cl.term.Tree.Age(cl.term.Clocks.Cutoff(cl.term.Now()))
 	if cl.term.Warming() { // a copy with later writes may not have been reported yet
 		return
 	}
@@ -28,7 +28,7 @@ func (cl *Controller) expireVolumes() {
 }
 
 // expireVolume first tells the primary to refuse writes, and then deletes the volume. The primary agrees only if the volume has expired by
-// its own clock too, and has had no write since its report. So no acknowledged blob is deleted before it expires. If the primary has changed
+// its own trusted time too, and has had no write since its report. So no acknowledged blob is deleted before it expires. If the primary has changed
 // meanwhile, the record has a later epoch, and the volume stays.
 func (cl *Controller) expireVolume(aged topology.Aged) error {
 	v, ok := cl.term.Machine.Volume(aged.ID)

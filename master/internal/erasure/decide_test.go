@@ -88,6 +88,7 @@ func TestWhichVolumesAreSealed(t *testing.T) {
 	}{
 		"quiet":          {func(*facts) {}, true},
 		"written lately": {recent, false},
+		"a wrong clock":  {func(f *facts) { f.members[1].ModifiedAtSecond = f.now.AddDate(10, 0, 0).Unix() }, true},
 		"full":           {func(f *facts) { recent(f); f.members[0].SizeBytes = 1 << 30 }, true},
 		"wished":         {func(f *facts) { recent(f); f.volume.Erasure = &state.Erasure{Wish: f.flag} }, true},
 		"no slot is free": {func(f *facts) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/iosched"
 	"weed/internal/wire"
 	"weed/master/state"
@@ -128,7 +129,13 @@ func (f *facts) full() bool {
 
 // due reports whether a volume is sealed, full or quiet, or whether an operator or a lack of space wants it encoded now.
 func (d *decision) due() bool {
-	quiet := d.all(func(m *member) bool { return d.now.Sub(time.Unix(m.ModifiedAtSecond, 0)) >= d.after })
+	quiet := d.all(func(m *member) bool {
+		last := time.Unix(m.ModifiedAtSecond, 0)
+		if last.Sub(d.now) > trustedtime.MaxJump { // the time of a write with a wrong clock never falls, and must not stop the encoding for years
+			last = d.termBegan
+		}
+		return d.now.Sub(last) >= d.after
+	})
 	if d.record.Sealed || d.record.Wish.Encodes() || d.full() || d.isDueEarly() {
 		return true
 	}

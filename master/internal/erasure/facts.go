@@ -56,7 +56,7 @@ type cluster struct {
 	intake          int64 // the bytes of new blobs that fit as copies
 	volumeBytes     int64 // the mean size at which a volume is full
 
-	now              time.Time
+	now, termBegan   time.Time
 	flag             state.Policy
 	policies         map[string]state.Policy
 	after            time.Duration

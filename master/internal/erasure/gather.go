@@ -17,7 +17,7 @@ import (
 func (c *Controller) survey() *cluster {
 	t, view := c.term, c.term.Machine.View()
 	flag, wide := t.ErasurePolicy()
-	now := &cluster{byName: map[state.ServerID]*server{}, now: t.Now(), flag: flag, wide: wide, promises: t.Losses() > 0,
+	now := &cluster{byName: map[state.ServerID]*server{}, now: t.Now(), termBegan: t.Started, flag: flag, wide: wide, promises: t.Losses() > 0,
 		policies: view.Policies(), after: t.Cfg.ErasureAfter,
 		sizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, garbageThreshold: t.Cfg.GarbageThreshold, machines: t.Tree.Machines()}
 	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that

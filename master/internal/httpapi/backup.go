@@ -13,7 +13,8 @@ func (h internalRoutes) serveRecords(ctx *fasthttp.RequestCtx) {
 	m := h.Term.Machine
 	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Records{Cluster: h.Term.ClusterID().String(), LastKey: uint64(m.LastKey()),
 		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records(), Erasure: erasure.Saved(m.View()),
-		Survive: h.Term.Losses(), Replication: h.Term.DefaultPlacement().String(), Raised: erasure.Raised(m.View())})
+		Survive: h.Term.Losses(), Replication: h.Term.DefaultPlacement().String(), Raised: erasure.Raised(m.View()),
+		Clock: h.Term.Clocks.Reading(h.Term.Now())})
 }
 
 // serveRecordsRestore answers wire.PathRecordsRestore.

@@ -29,6 +29,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	}
 	o.Settling, o.Survival, o.Orphans = h.Health.AnyDegraded(), h.Erasure.Survival(), h.Repair.Orphans.CountUnproven()
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
+	o.Clock = h.Term.Clocks.Status(h.Term.Now())
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Metadata = h.Registry.Metadata.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Outgrown = h.Registry.StateDisks.Outgrown(h.Term.Now(), h.Term.Cfg.Pulse)

@@ -22,6 +22,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathHeartbeatPacked: {httpx.AccessSecret, (*Server).serveHeartbeat},
 	wire.PathCommands:        {httpx.AccessSecret, (*Server).serveCommands},
 	wire.PathStoreExchange:   {httpx.AccessSecret, (*Server).serveStoreExchange},
+	wire.PathClock:           {httpx.AccessSecret, (*Server).serveClock},
 	wire.PathExtents:         {httpx.AccessSecret, serveExtents},
 	wire.PathBackupStatus:    {httpx.AccessSecret, (*Server).serveBackupStatus},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},
@@ -166,6 +167,8 @@ var leaderRoutes = map[string]leaderRoute{
 
 	wire.PathRecords:        {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveRecords), passing: asIs},
 	wire.PathRecordsRestore: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveRecordsRestore)},
+
+	wire.PathClockConfirm: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveClockConfirm)},
 
 	wire.PathBackupStart: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveBackupStart)},
 	wire.PathBackupRun:   {methods: onlyGet, access: httpx.AccessAdmin, serve: by(adminRoutes.serveBackupRun)},

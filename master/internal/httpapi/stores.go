@@ -25,7 +25,9 @@ func (h internalRoutes) serveStoreReport(ctx *fasthttp.RequestCtx) {
 			return
 		}
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Stores.Report(&r))
+	verdict := h.Stores.Report(&r)
+	verdict.Clock = h.Term.Clocks.Hear(r.Clock, h.Term.Now())
+	httpx.JSON(ctx, fasthttp.StatusOK, verdict)
 }
 
 // serveStoreLocks answers wire.PathStoreLocks.

@@ -39,6 +39,8 @@ func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Wa
 func (ls *Watcher) Run(ctx context.Context) {
 	var watch sync.WaitGroup
 	watch.Go(func() { ls.followLeader(ctx) })
+	watch.Go(func() { ls.keepClock(ctx) })
+	watch.Go(func() { ls.followClock(ctx) })
 	jobs := async.Jobs{Clock: ls.node.Clock}
 	jobs.Start(func() { ls.leftovers.DeleteLeftovers(ctx) })
 	jobs.Start(func() { ls.followFronts(ctx) })
@@ -51,6 +53,7 @@ func (ls *Watcher) Run(ctx context.Context) {
 
 // open begins the term with Raft's number.
 func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
+	ls.node.Clocks.Begin(ls.node.Now())
 	view := ls.node.Machine.View()
 	t := term.Begin(ctx, ls.node, number, view, allocate.RenderTarget)
 	l := newLeader(t, view, ls.leftovers, ls.Stores, ls.Extents)

@@ -11,6 +11,7 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/task/outage"
 	"weed/master/internal/async"
 	"weed/master/state"
@@ -58,6 +59,7 @@ type Node struct {
 	Lineage *Lineage
 	Metrics Counters
 	Backups Backups
+	Clocks  Clocks
 	// Troubles logs the failures that requests and heartbeats meet again and again.
 	Troubles *outage.Set
 
@@ -74,6 +76,7 @@ type Node struct {
 func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
 	n := &Node{Cfg: cfg, Log: log, Clock: clock, Now: clock.Now, Machine: state.New(), Troubles: outage.NewSet(log)}
 	n.Lineage, n.Backups.path = &Lineage{node: n}, filepath.Join(cfg.MetaDir, "backup.json")
+	n.Clocks = Clocks{Clock: trustedtime.New(), cfg: &n.Cfg, heard: map[string]heardClock{}}
 	return n
 }
 

@@ -38,7 +38,7 @@ func (rg *Controller) AnswerHeartbeat(hb *wire.Heartbeat, reply *wire.HeartbeatR
 	case err != nil:
 		return err
 	}
-	reply.Resend = resend
+	reply.Resend, reply.Clock = resend, rg.term.Clocks.Hear(hb.Clock, rg.term.Now())
 	reply.Later = resend && !rg.reportSlots.begin(hb.URL, hb.Held, rg.term.Clock.Now())
 	reply.Configs, reply.LastKey = rg.to.Groups.ConfigsFor(hb.URL), uint64(max(rg.term.Machine.LastKey(), 1))
 	reply.Places = rg.places.since(hb.Places, rg.term.Machine.Places())

@@ -25,7 +25,7 @@ func (h *Handlers) rewind(c *call.Request) error {
 	if err := c.Rights.PermitPlan(c.Params.Get("prefix")); err != nil {
 		return err
 	}
-	if to.After(c.Now) {
+	if to.After(c.Clock.Stamp(c.Now)) {
 		return arg.Invalid(arg.TimeParam, "The time is in the future: the server's clock says "+c.Now.UTC().Format(time.RFC3339))
 	}
 	c.Who = c.Who.ForMany()
@@ -37,7 +37,7 @@ func (h *Handlers) rewind(c *call.Request) error {
 			return nil, err
 		}
 		// A rewind to Began undoes this one. It would take versions of the same millisecond for older.
-		plan := xmlbody.Plan{Began: c.Now.Add(-time.Millisecond), Next: next}
+		plan := xmlbody.Plan{Began: c.Clock.Stamp(c.Now).Add(-time.Millisecond), Next: next}
 		for _, k := range keys {
 			plan.Entries = append(plan.Entries, xmlbody.Planned{Action: string(k.Action), Key: k.Key, ID: k.VersionID, Size: k.Size})
 		}

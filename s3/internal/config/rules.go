@@ -82,7 +82,7 @@ func (h *Handlers) previewLifecycle(c *call.Request) error {
 			err = s3err.NoSuchLifecycleConfiguration.With("BucketName", c.Bucket)
 		}
 	}
-	at := c.Now
+	at := c.Clock.Trusted(c.Now)
 	if err == nil && c.Params.Get(arg.TimeParam) != "" {
 		at, err = arg.Time(c.Params)
 	}

@@ -50,7 +50,7 @@ func (h *Handlers) createUpload(c *call.Request) error {
 	if err != nil {
 		return err
 	}
-	showAbortDate(c, c.Now)
+	showAbortDate(c, c.Clock.Stamp(c.Now))
 	c.ShowEncryption(shown)
 	return c.Reply.XML(xmlbody.AppendUpload(nil, c.Bucket, c.Key, id))
 }

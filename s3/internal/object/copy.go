@@ -164,7 +164,7 @@ func (h *Handlers) redescribe(c *call.Request, from *write.Source, describe func
 		if err := c.Unlock(o, &arg.SourceKey); err != nil {
 			return err
 		}
-		o.Headers, o.Metadata, o.Tags, o.Owner, o.StorageClass, o.Modified = next.Headers, next.Metadata, next.Tags, next.Owner, next.StorageClass, c.Now
+		o.Headers, o.Metadata, o.Tags, o.Owner, o.StorageClass, o.Modified = next.Headers, next.Metadata, next.Tags, next.Owner, next.StorageClass, c.Clock.Stamp(c.Now)
 		o.ACL, o.Encryption = next.ACL, chosen
 		return nil
 	})

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/http/httpx"
 	"weed/s3/access"
 	"weed/s3/internal/arg"
@@ -28,11 +29,12 @@ import (
 type Attempt struct {
 	request.Call
 	Client httpx.Client
-	TLS    *tls.Conn // the client's own connection; nil without TLS, and behind a proxy
-	Now    time.Time
-	Signer string           // the access key of a verified signature, or ""
-	Who    *access.Identity // nil until Identify
-	In     *settings.Bucket // nil until the bucket is found
+	TLS    *tls.Conn          // the client's own connection; nil without TLS, and behind a proxy
+	Now    time.Time          // by the machine's clock, as signatures need it
+	Clock  *trustedtime.Clock // for stamps and locks; may be nil
+	Signer string             // the access key of a verified signature, or ""
+	Who    *access.Identity   // nil until Identify
+	In     *settings.Bucket   // nil until the bucket is found
 }
 
 // A Judge checks the rights of one attempt.

@@ -188,7 +188,7 @@ func readLock(c *call.Request) (lock objects.Lock, err error) {
 
 // RetainUntil checks the end of a retention. It keeps milliseconds, as responses do: a client may send back what it has read.
 func RetainUntil(c *call.Request, date time.Time) (time.Time, error) {
-	if !date.After(c.Now) {
+	if !date.After(c.Clock.Trusted(c.Now)) {
 		return date, arg.Invalid(arg.LockUntil, "The retain until date must be in the future!")
 	}
 	return time.UnixMilli(date.UnixMilli()), nil

@@ -9,6 +9,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/iosched"
 	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
@@ -27,6 +28,7 @@ type Node struct {
 	Log    *slog.Logger
 	Guard  *httpx.Guard
 	Client *client.Client
+	Clock  *trustedtime.Clock
 	// Troubles logs the failures that requests meet again and again.
 	Troubles *outage.Set
 	// Changed asks for a heartbeat at once. The owner sets it before anything runs.
@@ -54,7 +56,7 @@ type Node struct {
 
 // New returns a node without a store.
 func New(log *slog.Logger, guard *httpx.Guard, c *client.Client) *Node {
-	n := &Node{Log: log, Guard: guard, Client: c, Troubles: outage.NewSet(log)}
+	n := &Node{Log: log, Guard: guard, Client: c, Clock: trustedtime.New(), Troubles: outage.NewSet(log)}
 	n.Places.Store(&wire.Places{})
 	return n
 }

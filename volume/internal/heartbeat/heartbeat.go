@@ -74,6 +74,7 @@ type Config struct {
 	Machines         int
 	Masters          []string
 	Pulse            time.Duration
+	Now              func() time.Time // the machine's clock
 }
 
 // New returns a reporter that is not running yet. reporting is the client for calls to masters. addScrub fills in
@@ -240,7 +241,7 @@ func (h *Reporter) compose() *wire.Heartbeat {
 		message.Max += d.Slots
 		message.Blocked += max(d.Slots-d.Volumes, 0) - d.FreeSlots
 	}
-	volumes := h.node.Store.Volumes()
+	volumes, clock := h.node.Store.Volumes(), h.surveyClock()
 	now := make([]wire.VolumeInfo, 0, len(volumes))
 	for _, v := range volumes {
 		// A volume whose disk is just leaving or coming back has no group here, and would look like a copy that never had one.
@@ -253,7 +254,9 @@ func (h *Reporter) compose() *wire.Heartbeat {
 			message.Former, message.Inherited = h.node.Self.Former, append(message.Inherited, wire.Inherited{ID: info.ID, Epoch: epoch})
 		}
 		now = append(now, info)
+		clock.add(before.Volume, &info)
 	}
+	message.Clock = clock.report
 	h.addScrub(message.Disks, volumes)
 	h.report.Compose(message, now)
 	memory, peers := h.cluster.recall(h.highestKey.Load())
@@ -287,6 +290,7 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 		h.end()
 		return
 	}
+	h.node.Clock.Follow(reply.Clock, h.cfg.Now())
 	if reply.Places != nil {
 		h.node.Places.Store(h.node.Places.Load().After(reply.Places))
 	}

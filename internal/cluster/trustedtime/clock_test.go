@@ -1,0 +1,109 @@
+package trustedtime
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weed/internal/wire"
+)
+
+const day = 24 * time.Hour
+
+var today = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// kept returns a time that has begun a year before today.
+func kept(at time.Time) wire.TrustedTime {
+	return wire.TrustedTime{Time: at.UnixMilli(), Since: today.Add(-365 * day).UnixMilli()}
+}
+
+func booted(now time.Time) *Clock {
+	c := New()
+	c.Load(now, []byte("damaged"), encode(kept(today)), encode(kept(today.Add(-90*day))))
+	return c
+}
+
+func TestJumps(t *testing.T) {
+	for _, want := range []struct{ jump, trusted, stamp time.Duration }{
+		{30 * day, 30 * day, 30 * day}, {-30 * day, -30 * day, -30 * day}, {31 * day, 0, 31 * day}, {-31 * day, 0, 0}, {time.Unix(0, 0).Sub(today), 0, 0},
+	} {
+		c, later := booted(today.Add(want.jump)), today.Add(100*day)
+		now := later.Add(want.jump)
+		if c.Cutoff(now).Sub(later) != want.trusted || c.Stamp(now).Sub(later) != want.stamp || c.InDoubt(now) != (want.trusted == 0) {
+			t.Errorf("100 days after a jump of %v: cutoff %v, stamp %v", want.jump, c.Cutoff(now), c.Stamp(now))
+		}
+		if !c.Confirm(now) || c.InDoubt(now) {
+			t.Errorf("a jump of %v can't be confirmed", want.jump)
+		}
+	}
+	if c, now := booted(today), today.AddDate(170, 0, 0); c.Confirm(now) || !c.Cutoff(now).Equal(today) {
+		t.Errorf("beyond the monotonic clock: %v", c.Cutoff(now))
+	}
+}
+
+func TestNothingExpiresBeforeAMasterResponds(t *testing.T) {
+	c := NewAwaiting()
+	if c.Recall(wire.TrustedTime{}, today); c.Cutoff(today).Unix() != 0 || !c.Stamp(today).Equal(today) {
+		t.Errorf("at first: cutoff %v, stamp %v", c.Cutoff(today), c.Stamp(today))
+	}
+	if c.Follow(wire.TrustedTime{}, today); !c.Cutoff(today).Equal(today) || isValid(c.Reading(today)) {
+		t.Errorf("with a leader of 0.6.0: %v, %+v", c.Cutoff(today), c.Reading(today))
+	}
+}
+
+func TestWhoKnowsBetter(t *testing.T) {
+	ahead := today.Add(100 * day)
+	for name, c := range map[string]struct {
+		own, theirs wire.TrustedTime
+		now, want   time.Time
+	}{
+		"the leader was away":                  {kept(today), kept(ahead), ahead, ahead},
+		"the server was away":                  {kept(ahead), kept(today), ahead, ahead},
+		"the server's clock runs away":         {kept(today), kept(ahead), today, today},
+		"the leader has lost its directory":    {beginning(ahead, 0), kept(today), ahead, today},
+		"the server has followed a new master": {kept(today), beginning(ahead, 0), ahead, today},
+		"the leader has missed a confirmation": {kept(ahead), beginning(today, 1), today, today},
+		"the server has missed a confirmation": {beginning(ahead, 1), kept(today), ahead, ahead},
+		"nonsense":                             {kept(today), wire.TrustedTime{Time: 1 << 62, Since: 1, Confirmations: 9}, today, today},
+	} {
+		leader := New()
+		leader.Recall(c.own, c.now)
+		leader.Begin(c.now)
+		if leader.Consider(c.theirs, c.now); !leader.Trusted(c.now).Equal(c.want) {
+			t.Errorf("%s: %v, want %v", name, leader.Trusted(c.now), c.want)
+		}
+	}
+}
+
+func TestKeep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const length = 10*time.Hour + 30*time.Minute + time.Second
+		ctx, cancel := context.WithTimeout(t.Context(), length)
+		defer cancel()
+		var files [][]byte
+		booted(time.Now()).Keep(ctx, time.Now, slog.New(slog.DiscardHandler), time.Hour, func(file []byte) error {
+			if files = append(files, file); len(files) == 1 {
+				return errors.New("no space")
+			}
+			return nil
+		})
+		if last, _ := decode(files[len(files)-1]); len(files) != 13 || last != kept(today.Add(length)) {
+			t.Errorf("want a failure, its repetition, ten hours and the stop: %q", files)
+		}
+	})
+}
+
+func FuzzFile(f *testing.F) {
+	f.Add(encode(kept(today)), uint(8))
+	f.Fuzz(func(t *testing.T, file []byte, bit uint) {
+		if New().Load(today, file) {
+			file = append([]byte(nil), file...)
+			if file[bit/8%uint(len(file))] ^= 1 << (bit % 8); New().Load(today, file) {
+				t.Errorf("%q has a flipped bit", file)
+			}
+		}
+	})
+}

@@ -1,0 +1,79 @@
+package trustedtime
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"hash/crc32"
+	"log/slog"
+	"time"
+
+	"weed/internal/wire"
+)
+
+// VolumeFile is the name of the file in each directory of a volume server.
+const VolumeFile = ".weed.clock"
+
+// lookEvery is how often Keep compares the two times, and repeats a save that has failed.
+const lookEvery = time.Minute
+
+// encode adds a checksum, because one flipped bit could move the time by years.
+func encode(t wire.TrustedTime) []byte {
+	line := fmt.Appendf(nil, "%d %d %d ", t.Time, t.Since, t.Confirmations)
+	return fmt.Appendf(line, "%08x\n", crc32.ChecksumIEEE(line))
+}
+
+func decode(file []byte) (t wire.TrustedTime, ok bool) {
+	_, err := fmt.Sscan(string(file), &t.Time, &t.Since, &t.Confirmations)
+	return t, err == nil && isValid(t) && bytes.Equal(file, encode(t))
+}
+
+// Load recalls the best of the files that Keep has saved. It returns false if none is intact.
+func (c *Clock) Load(now time.Time, files ...[]byte) bool {
+	var best wire.TrustedTime
+	for _, file := range files {
+		if t, ok := decode(file); ok && outranks(t, best) {
+			best = t
+		}
+	}
+	c.Recall(best, now)
+	return isValid(best)
+}
+
+// Keep saves the trusted time at once, in each interval, after a confirmation, and when ctx ends. It also logs when a doubt begins and ends.
+// save is nil for a server without a directory.
+func (c *Clock) Keep(ctx context.Context, machine func() time.Time, log *slog.Logger, interval time.Duration, save func(file []byte) error) {
+	look := time.NewTicker(lookEvery)
+	defer look.Stop()
+	var saved wire.TrustedTime
+	for doubted, failed := false, false; ; {
+		now, ends := machine(), ctx.Err() != nil
+		// This follows small jumps for good, so that many short sleeps don't add up to a doubt.
+		c.change(now, func(own wire.TrustedTime) wire.TrustedTime { return own })
+		if c.InDoubt(now) != doubted {
+			if doubted = !doubted; doubted {
+				log.Warn("the clock has jumped, so data expires by the trusted time: weed status says what to do",
+					"clock", now.UTC().Format(time.RFC3339), "trusted", c.Trusted(now).UTC().Format(time.RFC3339))
+			} else {
+				log.Info("the clock is trusted again")
+			}
+		}
+		if t := c.Reading(now); save != nil && isValid(t) && (ends || differ(t, saved, interval)) {
+			err := save(encode(t))
+			if err == nil {
+				saved = t
+			} else if !failed {
+				log.Warn("the trusted time was not saved: after a restart the clock may need a confirmation", "error", err)
+			}
+			failed = err != nil
+		}
+		if ends {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-look.C:
+		case <-c.changed:
+		}
+	}
+}
