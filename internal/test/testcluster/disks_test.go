@@ -302,10 +302,12 @@ func TestDisksGrow(t *testing.T) {
 	c.alone(first, withDir...)
 	c.refused(first, "give -disks with all its disks")
 
+	// Fifteen processes that start at once delay each other's elections on a busy machine. So each machine, and each stage of the growth, gets
+	// a wait of its own.
 	for i, m := range c.all {
 		c.start(m, 3-min(i, 1), "-peers="+c.peers(), "-secretFile="+c.secret)
+		c.wantObjects(m.s3, "/old")
 	}
-	c.awaitWell()
 	testcluster.WaitFor(t, "the first machine has one copy of the metadata", func() error {
 		if left, _ := filepath.Glob(filepath.Join(first.dir, "d?", "member-*")); len(left) > 0 {
 			return fmt.Errorf("there are %v", left)
@@ -313,6 +315,7 @@ func TestDisksGrow(t *testing.T) {
 		return nil
 	})
 	c.awaitWhole(c.all[0].at.Addr, c.all[1].at.Addr, c.all[2].at.Addr)
+	c.awaitWell()
 
 	// A member moves to the other disk of its machine, and then the first machine is lost.
 	second := c.all[1]
