@@ -15,6 +15,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+
+	"weed/internal/test/thin"
 )
 
 func must(t *testing.T, err error) {
@@ -40,6 +42,7 @@ func (n *node) flipText(text string) {
 
 // TestEveryFlipIsFoundOrHarmless changes each byte that is not zero, and the headers of all pages.
 func TestEveryFlipIsFoundOrHarmless(t *testing.T) {
+	thin.Omit(t)
 	t.Parallel()
 	dir, quiet := t.TempDir(), &logBridge{to: slog.New(slog.DiscardHandler)}
 	d, err := openDisk(dir, &journal{}, quiet)

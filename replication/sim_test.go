@@ -8,10 +8,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"weed/internal/test/thin"
 )
 
 var (
-	simSeeds   = flag.Int("sim.seeds", 400, "number of seeds that the simulator runs")
+	simSeeds   = flag.Int("sim.seeds", thin.Of(400), "number of seeds that the simulator runs")
 	simFirst   = flag.Uint64("sim.first", 1, "the first of them")
 	simSeed    = flag.Uint64("sim.seed", 0, "the one seed that it runs, with a trace")
 	simVerbose = flag.Bool("sim.v", false, "print the trace of the seed that fails")
@@ -86,6 +88,7 @@ func TestSim(t *testing.T) {
 // TestSimFindsPlantedBugs makes mistakes on purpose, each of which the simulator has to find. That it finds one of
 // them by a check that another would trip as well does not matter: without the mistake none of these seeds fails.
 func TestSimFindsPlantedBugs(t *testing.T) {
+	thin.Omit(t)
 	for name, planted := range map[string]bugs{
 		"commit before all have acknowledged": {commitEarly: true},
 		"lease counted from its answer":       {leaseFromAnswer: true},
@@ -114,6 +117,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 
 // TestSimIsDeterministic runs seeds twice: what a seed found once it finds again.
 func TestSimIsDeterministic(t *testing.T) {
+	thin.Omit(t)
 	for seed := range uint64(10) {
 		var first, second strings.Builder
 		simRun(seed, bugs{}, &first)

@@ -13,10 +13,11 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/http/field"
+	"weed/internal/test/thin"
 	"weed/s3/request"
 )
 
-var respellings = flag.Int("respellings", 1500, "how many requests TestRespelledRequests sends")
+var respellings = flag.Int("respellings", thin.Of(1500), "how many requests TestRespelledRequests sends")
 
 // A spelling is a request as a list of names and values. The parameters are raw: as they stand in the request line.
 type spelling struct {

@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 	"weed/storage/idxfile"
 	"weed/storage/record"
 )
@@ -242,7 +243,7 @@ func TestFlippedBit(t *testing.T) {
 func TestTruncated(t *testing.T) {
 	killed, clean, live := standardVolume(t)
 	records := logRecords(Version3, clean.dat)
-	for length := int64(0); length < int64(len(clean.dat)); length += 5 * faultStride {
+	for length := int64(0); length < int64(len(clean.dat)); length += 5 * thin.Stride {
 		for _, state := range []volumeFiles{killed, clean, {dat: killed.dat, meta: killed.meta}} {
 			f := state.clone()
 			f.dat = f.dat[:length]

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 )
 
 // workload is what the disk is failed under.
@@ -127,7 +128,7 @@ func TestCrashAtEveryOperation(t *testing.T) {
 			var moments []moment
 			disk, m := vfs.NewMem(), newModel()
 			disk.SetFault(func(op vfs.Op) error {
-				if op.Kind.Mutates() && op.Index%faultStride == 0 {
+				if op.Kind.Mutates() && op.Index%thin.Stride == 0 {
 					state, left := m.crash(disk, uint64(op.Index), 3)
 					for what, image := range left {
 						mu.Lock()
@@ -199,7 +200,7 @@ func TestFailEveryOperation(t *testing.T) {
 				t.Parallel()
 				mine := w
 				mine.t = t
-				for n := 1; n <= count.OpCount(); n += faultStride {
+				for n := 1; n <= count.OpCount(); n += thin.Stride {
 					failOperation(t, mine, n, fault.inDoubt, fault.at(n))
 				}
 			})

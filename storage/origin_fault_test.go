@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 )
 
 // generation is a log that may be found.
@@ -291,7 +292,7 @@ func TestChangeFailsAtEveryOperation(t *testing.T) {
 		for _, fault := range faults {
 			t.Run(kind.name+", "+fault.name, func(t *testing.T) {
 				t.Parallel()
-				for n := 1; ; n += faultStride {
+				for n := 1; ; n += thin.Stride {
 					c := kind.begin(t)
 					before := c.disk.OpCount()
 					c.disk.SetFault(fault.at(before + n))

@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 	"weed/storage/idxfile"
 )
 
@@ -286,7 +287,7 @@ func TestFollowerFailsAtEveryOperation(t *testing.T) {
 	for _, fault := range faults {
 		t.Run(fault.name, func(t *testing.T) {
 			t.Parallel()
-			for n := 1; n <= count.OpCount(); n += faultStride {
+			for n := 1; n <= count.OpCount(); n += thin.Stride {
 				disk := emptyVolume(t)
 				disk.SetFault(fault.at(n))
 				c := &copied{}

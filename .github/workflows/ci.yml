@@ -15,7 +15,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120 # a runner has no caches, so it also builds the linter and all earlier releases
     container:
       image: golang:1.26-bookworm
       # The tests mount small disks, create network namespaces, and use IPv6 on loopback.

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
+	"weed/internal/test/thin"
 	"weed/storage/index"
 )
 
@@ -35,7 +36,7 @@ func measure(t *testing.T, fill func() *index.Map) int64 {
 // 64-bit keys to twice that.
 func TestMemory(t *testing.T) {
 	scale := 1
-	if raceDetector {
+	if thin.Stride > 1 {
 		scale = 10 // it is ten times slower, and one goroutine has no races
 	}
 	for _, c := range []struct {
@@ -83,7 +84,7 @@ func TestMemory(t *testing.T) {
 // TestMemoryIsReused overwrites, deletes and reinserts many times: memory follows the live needles.
 func TestMemoryIsReused(t *testing.T) {
 	n := 50_000
-	if raceDetector {
+	if thin.Stride > 1 {
 		n = 20_000
 	}
 	rng := rand.New(rand.NewPCG(5, 5))

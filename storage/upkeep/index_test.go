@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 	"weed/storage"
 	"weed/storage/idxfile"
 )
@@ -16,7 +17,7 @@ import (
 // A bit that flips in the index file while nobody has it open is flipped back when the volume is opened.
 func TestFlippedIndexFile(t *testing.T) {
 	for _, good := range []*copyOnDisk{filled(t), firstRelease(t)} {
-		for at := int64(0); at < 222*idxfile.EntrySize; at += 7 {
+		for at := int64(0); at < 222*idxfile.EntrySize; at += 7 * thin.Stride {
 			c := good.restarted(flip(".idx", at, 1<<(at%8)))
 			c.wantFilled()
 			c.wantSame(good, ".idx")

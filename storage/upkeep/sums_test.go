@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 	"weed/storage"
 	"weed/storage/idxfile"
 	"weed/storage/record"
@@ -17,7 +18,7 @@ import (
 func TestEveryByteOfARecordIsCovered(t *testing.T) {
 	good := filled(t)
 	rows := good.stored()
-	for at := rows[7].At(); at < rows[10].At(); at++ { // a deleted blob, a live one, a tombstone
+	for at := rows[7].At(); at < rows[10].At(); at += thin.Stride { // a deleted blob, a live one, a tombstone
 		damage := flip(".dat", at, 1<<(at%8))
 		c := good.restarted(damage)
 		c.wantScrub(outcome{left: 1}, good.restarted(damage)) // a copy that is damaged, too, is not believed

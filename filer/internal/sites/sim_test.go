@@ -11,11 +11,12 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
+	"weed/internal/test/thin"
 	"weed/internal/wire"
 )
 
 var (
-	simSeeds = flag.Int("sim.seeds", 30, "how many schedules TestSim runs")
+	simSeeds = flag.Int("sim.seeds", thin.Of(30), "how many schedules TestSim runs")
 	simSeed  = flag.Int("sim.seed", -1, "run only this schedule")
 )
 
@@ -340,6 +341,7 @@ func current(chosen func(e *store.Edit) bool) func(store.Buckets, *store.Change)
 }
 
 func TestSimFindsPlantedBugs(t *testing.T) {
+	thin.Omit(t)
 	for name, bug := range map[string]func(store.Buckets, *store.Change){
 		"a deletion leaves no mark": without(func(e *store.Edit, c *store.Change) bool {
 			return e.Set == store.Marks && e.Do == store.Mark && len(c.Drops) > 0

@@ -12,6 +12,8 @@ import (
 	"sync"
 
 	"pgregory.net/rapid"
+
+	"weed/internal/test/thin"
 )
 
 const variable = "WEEDTEST_SEED"
@@ -27,6 +29,7 @@ func Seed() uint64 {
 }
 
 // Check is rapid.Check with the seed of this run. The flag -rapid.seed, which a failed check prints, still wins.
+// The race detector gets fewer cases.
 func Check(t rapid.TB, property func(*rapid.T)) {
 	t.Helper()
 	seedRapid()
@@ -36,6 +39,10 @@ func Check(t rapid.TB, property func(*rapid.T)) {
 var seedRapid = sync.OnceFunc(func() {
 	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" {
 		_ = seed.Set(fmt.Sprint(Seed())) // any number is valid
+	}
+	if checks := flag.Lookup("rapid.checks"); checks.Value.String() == checks.DefValue {
+		usual, _ := strconv.Atoi(checks.DefValue) // the flag is a number
+		_ = checks.Value.Set(strconv.Itoa(thin.Of(usual)))
 	}
 })
 

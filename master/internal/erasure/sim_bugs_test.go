@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"weed/internal/test/thin"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -91,6 +92,7 @@ var plantedBugs = map[string]func(*facts) outlook{
 var firstSeeds = map[string]uint64{"a draft is used before it is on record": 141, "a code is retired while a new member is seeded": 694}
 
 func TestSimulatorFindsPlantedBugs(t *testing.T) {
+	thin.Omit(t)
 	for name, buggy := range plantedBugs {
 		t.Run(name, func(t *testing.T) {
 			for seed := firstSeeds[name]; seed < 5000; seed++ {

@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
+	"weed/internal/test/thin"
 	"weed/internal/wire"
 	"weed/master/state"
 )
@@ -473,6 +474,7 @@ func (s *sim) checkRest() error {
 }
 
 func TestSimulator(t *testing.T) {
+	thin.Omit(t)
 	seen := map[string]int{}
 	for seed := range uint64(*simSeeds) {
 		s := newSim(seed, decide, seen)

@@ -4,6 +4,8 @@ import (
 	"flag"
 	"slices"
 	"testing"
+
+	"weed/internal/test/thin"
 )
 
 var simLog = flag.Bool("sim.log", false, "print the leader's log")
@@ -11,6 +13,7 @@ var simLog = flag.Bool("sim.log", false, "print the leader's log")
 func equal(disks int, terabytes int64) []int64 { return slices.Repeat([]int64{terabytes}, disks) }
 
 func TestUnequalDisksFill(t *testing.T) {
+	thin.Omit(t)
 	t.Parallel()
 	for name, c := range map[string]struct {
 		losses   int
@@ -29,6 +32,7 @@ func TestUnequalDisksFill(t *testing.T) {
 }
 
 func TestSmallDiskIsNotFullBeforeTheStore(t *testing.T) {
+	thin.Omit(t)
 	t.Parallel()
 	s := newSimStore(t, 2, 64, []int64{20, 20, 20, 20, 20, 2})
 	s.fillTo(s.usable() * 6 / 10)
@@ -55,6 +59,7 @@ func TestFullStoreHealsAndGrows(t *testing.T) {
 }
 
 func TestWritesAfterALoss(t *testing.T) {
+	thin.Omit(t)
 	t.Parallel()
 	// 3+2 has no place for a lost shard, so the other disks keep their space. 3+1 is rebuilt in that space.
 	for losses, stops := range map[int]bool{2: false, 1: true} {

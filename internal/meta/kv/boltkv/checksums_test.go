@@ -18,6 +18,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/kv"
+	"weed/internal/test/thin"
 )
 
 var flips = flag.Int("flips", 25, "bits that are flipped in each kind of place")
@@ -84,7 +85,7 @@ func eachFlip(t *testing.T, image []byte, try func(t *testing.T, kind string, at
 	for kind, offsets := range places {
 		t.Run(kind, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(27, 1))
-			for range *flips {
+			for range thin.Of(*flips) {
 				at, bit := offsets[random.IntN(len(offsets))], byte(1)<<random.IntN(8)
 				image[at] ^= bit
 				if err := try(t, kind, at); err != nil {

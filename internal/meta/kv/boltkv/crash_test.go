@@ -18,6 +18,7 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest"
 	"weed/internal/disk/vfs"
+	"weed/internal/test/thin"
 )
 
 const (
@@ -335,7 +336,7 @@ func TestFailEveryOperation(t *testing.T) {
 		for where, at := range places {
 			t.Run(name+" "+where, func(t *testing.T) {
 				t.Parallel()
-				for n, more := 1, true; more; n++ {
+				for n, more := 1, true; more; n += thin.Stride {
 					more = failOperation(t, at, n, func(op vfs.Op) error { return fault(n, op) })
 				}
 			})

@@ -16,6 +16,7 @@ import (
 	"weed/filer/store/storetest"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/kv"
+	"weed/internal/test/thin"
 )
 
 const (
@@ -140,6 +141,7 @@ func countAll(ctx context.Context, s *Store) (n int, err error) {
 // TestFlippedBitsWithoutChecksums flips one bit of a legacy file at a time. The store never crashes, and either says that it is damaged or shows every row.
 // Without checksums a row may change its name unnoticed.
 func TestFlippedBitsWithoutChecksums(t *testing.T) {
+	thin.Omit(t)
 	image := sample(t, true)
 	for kind, offsets := range spots(t, image) {
 		t.Run(kind, func(t *testing.T) {
