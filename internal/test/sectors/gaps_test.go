@@ -115,16 +115,7 @@ func (c *cluster) giveUpUnknownWrites(s *server, id uint32) {
 	if _, err := c.client.GiveUpDamaged(c.Context(), s.address, id); err == nil {
 		c.Fatal("the writes were given up without a warning")
 	}
-	c.eventually("giveup", func() error { // a run may fail after it has accepted the gap, and the next run deletes the lost blobs
-		out, err := c.shell("disk.giveup -yes")
-		if strings.Contains(out, "are given up") && !strings.Contains(out, "Older versions of blobs, and deleted blobs, may be served") {
-			c.Fatal("no warning: ", out)
-		}
-		if err != nil {
-			c.Log(err)
-		}
-		return errors.Join(err, c.wantStatus(s, "GET", "/"+fidOf(id, 2), 404))
-	})
+	c.awaitOutput("disk.giveup -yes", "are given up. Older versions of blobs, and deleted blobs, may be served")
 	c.awaitStatuses(s, id, map[blob.Key]int{1: 200, 2: 404, 3: 404, 4: 404, 5: 200, 99: 404})
 	c.want[id] = latest([]write{aroundAGap[0], {2, nil}, {3, nil}, {4, nil}, aroundAGap[4]})
 }

@@ -1,12 +1,14 @@
 package shards
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"
@@ -82,8 +84,16 @@ func (j *job) acceptGaps(v *replica.Volume) (*replica.Volume, error) {
 	}
 	j.node.Log.Warn("an operator has accepted the gaps in the log of a volume", "volume", v.ID())
 	v, err := j.node.Volume(v.ID())
-	if err == nil && v.Member() != nil && !v.Member().Await(epochPatience) {
-		err = errors.New("the volume does not serve yet: run the command again")
+	if err != nil {
+		return nil, err
 	}
-	return v, err
+	// The copy serves reads a moment before it leads again, and only a primary can delete the lost blobs.
+	ctx, cancel := context.WithTimeout(j.ctx, epochPatience)
+	defer cancel()
+	for !v.Leads() {
+		if !pause.For(ctx, 10*time.Millisecond) {
+			return nil, errors.New("the volume does not take writes yet: run the command again")
+		}
+	}
+	return v, nil
 }
