@@ -44,3 +44,10 @@ func TestKnownFaults(t *testing.T) {
 	s.await(s.checkWell)
 	must(t, s.call(master, admin, "GET /dir/assign", "").failure())
 }
+
+func TestReadBeyondALogIsNoDamage(t *testing.T) {
+	s := newStore(t, true)
+	if got := s.call(volume, insider, "GET "+wire.PathOrphanRecords+"?volumeId={volumeId}&offset=2147483647&length=8", ""); got.status != 416 {
+		t.Errorf("%d %s, want 416", got.status, got.body)
+	}
+}

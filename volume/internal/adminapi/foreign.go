@@ -9,6 +9,7 @@ import (
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/storage"
+	"weed/volume/internal/httperr"
 )
 
 // latestPage is how many records one response describes. Each may cost a seek.
@@ -57,6 +58,8 @@ func answerRecords(ctx *fasthttp.RequestCtx, v *replica.Volume, args *fasthttp.A
 	b := make([]byte, length)
 	if _, err = v.ReadFile(offset, b); err == nil {
 		ctx.Response.SetBodyRaw(b)
+	} else if offset+length > v.SizeBytes() { // the request is wrong, and the copy is not damaged
+		return httperr.ErrBeyond
 	}
 	return err
 }

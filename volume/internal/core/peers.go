@@ -57,7 +57,8 @@ func (n *Node) readFrom(other, path string, v *replica.Volume) upkeep.Source {
 			return err
 		case status == fasthttp.StatusConflict:
 			return fmt.Errorf("%w: %w", errCopyOf, ErrGeneration)
-		case status == fasthttp.StatusInternalServerError: // its disk has failed the read
+		// Its disk has failed the read, or it is an orphan replica that ends earlier, and will never have these bytes.
+		case status == fasthttp.StatusInternalServerError, status == fasthttp.StatusRequestedRangeNotSatisfiable && path == wire.PathOrphanRecords:
 			return fmt.Errorf("%w: %w: %.200s", errCopyOf, storage.ErrCorrupt, body)
 		case status != fasthttp.StatusOK:
 			return fmt.Errorf("%w: %d %.200s", errCopyOf, status, body)
