@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -14,6 +15,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/minioform"
 	"weed/cmd/internal/settings"
+	"weed/internal/text/suggest"
 )
 
 // translateMinIO returns nil unless the arguments of a process are in MinIO's form.
@@ -53,6 +55,10 @@ func (s ownServer) CommandFor(word string) string {
 	}
 	if cli.Subcommand(s.root, word) != nil {
 		return "weed " + word
+	}
+	// Other commands are too near to good names of directories, such as backups.
+	if !strings.ContainsAny(word, "./") && suggest.IsTypo(word, "status") {
+		return "weed status"
 	}
 	return ""
 }

@@ -46,7 +46,8 @@ func TestMinIOFormWidensNoSetting(t *testing.T) {
 func TestMistypedCommandStartsNoStore(t *testing.T) {
 	p := settings.Process{Dir: t.TempDir()}
 	testfiles.Write(t, filepath.Join(p.Dir, "backup/file"), nil)
-	for word, advice := range map[string]string{"status": `"weed status"`, "help": `"weed help server"`, "./status": "", "backup": "", "data": ""} {
+	for word, advice := range map[string]string{"status": `"weed status"`, "help": `"weed help server"`, "stauts": `"weed status"`,
+		"./status": "", "static": "", "state": "", "backup": "", "data": ""} {
 		_, err := translateMinIO(newRoot(), []string{"server", word}, p)
 		if (err != nil) != (advice != "") || err != nil && !strings.Contains(err.Error(), advice) {
 			t.Errorf("weed server %s: %v", word, err)

@@ -243,8 +243,9 @@ func (r *storeReporter) send(ctx context.Context) error {
 	}
 	if r.report.Applies = false; verdict.LeavesFormer && r.Former != nil {
 		r.log.Warn("this filer begins with an empty database, and does not serve the files of the embedded store in its directory. Their chunks are kept",
-			"store", r.Former.Location, "advice", "To get the names, start a filer on that directory without the database, on another port. In weed shell, run "+
-				"fs.meta.save with that filer, stop it, and run fs.meta.load with this filer. Then store.forget "+r.Former.ID+" ends the warning of weed status")
+			"store", r.Former.Location, "advice", "To get the names, start a filer on that directory without the database, on another port. Run "+
+				"weed shell -filer=THAT_ADDRESS -c 'fs.meta.save -o=names', stop that filer, and run weed shell -filer="+r.Server+" -c 'fs.meta.load names'. "+
+				"weed status reports the embedded store as missing until you run store.forget "+r.Former.ID+" in weed shell")
 	}
 	for _, w := range verdict.Warnings {
 		if !slices.Contains(r.warnings, w) {

@@ -77,7 +77,8 @@ func (a writeRoutes) checkKeeps(r *call, from store.Path) error {
 			return err
 		}
 		if has, err := a.hasAttribute(r, e, name, text); err != nil || !has {
-			return cmp.Or(err, fmt.Errorf("%w %s: a move changes only the name. Copy the file with cp.from and this parameter, and delete the source",
+			return cmp.Or(err, fmt.Errorf("%w %s: a move changes only the name, and the source does not have this value. "+
+				"Leave the parameter out, or copy each file with cp.from and this parameter",
 				tree.ErrParameter, name))
 		}
 	}
