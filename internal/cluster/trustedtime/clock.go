@@ -166,9 +166,16 @@ func (c *Clock) Follow(leader wire.TrustedTime, now time.Time) {
 	c.awaits.Store(false)
 }
 
+// maxMissedConfirmations is more than an administrator gives in the life of a store.
+const maxMissedConfirmations = 100
+
 // Consider lets a leader take the time of a server that knows better.
 func (c *Clock) Consider(theirs wire.TrustedTime, now time.Time) {
 	c.change(now, func(own wire.TrustedTime) wire.TrustedTime {
+		// A false number near the end of its range would outrank every later confirmation.
+		if int64(theirs.Confirmations)-int64(own.Confirmations) > maxMissedConfirmations {
+			return wire.TrustedTime{}
+		}
 		// A leader with a good clock ignores a later time. Otherwise one bad clock could drag the store along, in steps below MaxJump.
 		if outranks(theirs, own) && (theirs.Since != own.Since || theirs.Confirmations != own.Confirmations || c.InDoubt(now)) {
 			return theirs

@@ -1,6 +1,7 @@
 package trustedtime
 
 import (
+	"math"
 	"context"
 	"errors"
 	"log/slog"
@@ -106,4 +107,16 @@ func FuzzFile(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestFalseReportDoesNotOutrankAConfirmation(t *testing.T) {
+	for _, confirmations := range []uint32{1, math.MaxUint32} {
+		leader, past := booted(today), kept(today.Add(-100*day))
+		past.Confirmations = confirmations
+		leader.Consider(past, today)
+		leader.Confirm(today)
+		if leader.Consider(past, today); leader.InDoubt(today) { // a server has followed the false time, and reports it again
+			t.Errorf("a report with %d confirmations stays", confirmations)
+		}
+	}
 }
