@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -154,6 +155,7 @@ func TestForgedReportGivesNoCommandAndNoLine(t *testing.T) {
 	for again, end := time.Tick(100*time.Millisecond), time.Now().Add(patience); ; <-again {
 		for _, fields := range []string{
 			`"server": "127.0.0.1:1", "dir": "/", "readablePath": "/"`,
+			`"server": "127.0.0.1:1", "dir": "/c", "warning": "chmod", "stuck": "chmod", "unused": "Command: forged"`,
 			`"server": "a\nforged:1", "dir": "/a", "readablePath": "/a\nforged"`,
 			`"server": "127.0.0.1:1", "dir": "/b\nforged", "state": "failed", "reason": "a\nforged"`,
 			`"server": "127.0.0.1:1", "dir": "-log_dir=/", "state": "failed"`,
@@ -161,7 +163,7 @@ func TestForgedReportGivesNoCommandAndNoLine(t *testing.T) {
 			await(t, http.StatusOK, "POST", "http://"+s.master+wire.PathStateDisk, `{"role": "filer", `+fields+`}`)
 		}
 		_, out, _ := run(t, "status", "-details")
-		if strings.Contains(out, "chmod") || strings.Contains(out, "\nforged") || strings.Contains(out, "weed disk replace") || time.Now().After(end) {
+		if regexp.MustCompile(`chmod|\nforged|Command: forged|weed disk replace`).MatchString(out) || time.Now().After(end) {
 			t.Fatal(out)
 		}
 		if strings.Contains(out, "Other users of 127.0.0.1") { // otherwise the reports have expired before the question

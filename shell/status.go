@@ -219,6 +219,9 @@ func writeWrapped(w io.Writer, first, text string) {
 			fmt.Fprintln(w, line)
 			line, gap = "  ", ""
 		}
+		if gap == "" && strings.HasPrefix(word, "Command") { // a server's reason must not pass for the line with the command
+			word = "... " + strings.ToLower(word)
+		}
 		line, gap = line+gap+word, " "
 	}
 	if gap != "" {

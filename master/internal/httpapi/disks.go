@@ -136,6 +136,7 @@ func (h internalRoutes) serveStateDisk(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "this is not the directory of a master, a filer or a gateway")
 		return
 	}
+	d.Warning, d.Stuck = "", "" // status shows these as advice, and only disks with volumes have them
 	httpx.JSON(ctx, fasthttp.StatusOK, wire.DiskOrder{Command: h.Registry.StateDisks.Note(&d, h.Term.Now())})
 }
 
