@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/test/thin"
 )
 
 func TestForeignFlags(t *testing.T) {
@@ -44,6 +45,7 @@ func TestForeignFlags(t *testing.T) {
 
 // A start script may name any flag with its default value. weed takes such a flag, or refuses it with a reason.
 func TestAllFlagsOfSeaweedFS(t *testing.T) {
+	thin.Omit(t)
 	text, err := os.ReadFile("testdata/seaweedfs-flags.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"weed/internal/test/thin"
 )
 
 func TestPolicyARNs(t *testing.T) {
@@ -30,6 +32,7 @@ func TestDeleteObjectsSharesOneBudget(t *testing.T) {
 }
 
 func TestParsedSettingsAreBounded(t *testing.T) {
+	thin.Omit(t)
 	g := start(t, Config{})
 	const buckets = 80
 	policy := `{"Statement": {"Effect": "Deny", "Principal": "bo", "Action": "s3:*", "Resource": "*", "Condition": {"StringLike": {"aws:Referer": [` +

@@ -33,7 +33,7 @@ func checkTiers(tr *tree) (broken []string) {
 				advice = "choose tests with a build tag"
 			case selects(n, "rapid", "Check") && f.pkg != "internal/test/seeded":
 				advice = "use seeded.Check, whose seed is fixed"
-			case skips && (isIntegration || strings.HasPrefix(f.pkg, "internal/test/")):
+			case skips && f.pkg != "internal/test/thin" && (isIntegration || strings.HasPrefix(f.pkg, "internal/test/")):
 				advice = "fail with package need instead of skipping"
 			default:
 				continue

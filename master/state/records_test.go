@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
+	"weed/internal/test/thin"
 )
 
 // local proposes to a machine as a cluster of one would.
@@ -222,6 +223,7 @@ func TestRecordBytes(t *testing.T) {
 // TestDamagedRecordsAreRefused puts every value into every byte of a snapshot under a checksum that fits: what
 // is not refused must be a sound state, of which this is the encoding.
 func TestDamagedRecordsAreRefused(t *testing.T) {
+	thin.Omit(t)
 	good := encoded(t, populated(t))
 	// Restore and WriteTo use buffers that they are given. New buffers for each case would take most of the time.
 	var again bytes.Buffer

@@ -12,6 +12,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
 	"weed/internal/task/pause"
+	"weed/internal/test/thin"
 	"weed/internal/wire"
 )
 
@@ -210,7 +211,7 @@ func changeAtRandom(random *rand.Rand, n *node, content string, keepsVersions bo
 
 // The model is what clients saw after each change. A restore has to bring each such state back, and so has a rewind if no version was deleted.
 func TestRestoreAndRewindFollowTheModel(t *testing.T) {
-	for seed := range uint64(18) {
+	for seed := range uint64(thin.Of(18)) {
 		synctest.Test(t, func(t *testing.T) {
 			t.Log("seed", seed)
 			random, keepsVersions := rand.New(rand.NewPCG(seed, 57)), seed%3 == 2

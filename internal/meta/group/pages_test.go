@@ -10,6 +10,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/meta/kv/boltkv"
+	"weed/internal/test/thin"
 )
 
 // TestEveryDamagedPageCountsAsDamage: a member starts over only for store.ErrDamaged. With any other error it would not start at all.
@@ -35,7 +36,7 @@ func TestEveryDamagedPageCountsAsDamage(t *testing.T) {
 			t.Errorf("%s at byte %d of page %d: %v", what, at%pageBytes, at/pageBytes, err)
 		}
 	}
-	for page := 0; page < len(image); page += pageBytes {
+	for page := 0; page < len(image); page += pageBytes * thin.Stride {
 		if image[page+8] == 0 { // it was never used
 			continue
 		}
@@ -47,7 +48,7 @@ func TestEveryDamagedPageCountsAsDamage(t *testing.T) {
 		try("zeros", page, append(append(image[:page:page], make([]byte, pageBytes)...), image[page+pageBytes:]...))
 	}
 	const metaBytes = 80 // of bbolt's header, which the first two pages have
-	for at := range metaBytes {
+	for at := 0; at < metaBytes; at += thin.Stride {
 		damaged := append([]byte(nil), image...)
 		damaged[at] ^= 0x10
 		damaged[pageBytes+at] ^= 0x10

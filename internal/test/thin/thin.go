@@ -9,9 +9,6 @@ import "testing"
 // Of returns how many of n cases to run. That is at least one.
 func Of(n int) int { return (n + Stride - 1) / Stride }
 
-// Has reports whether the case with a number is to run.
-func Has(number int) bool { return number%Stride == 0 }
-
 // Omit skips a test under the race detector. It is for a test that needs all its cases, and runs no goroutines that other tests don't run.
 func Omit(t *testing.T) {
 	if Stride > 1 {

@@ -11,11 +11,12 @@ import (
 
 	"weed/internal/disk/vfs"
 	"weed/internal/test/seeded"
+	"weed/internal/test/thin"
 	"weed/replication"
 )
 
 var (
-	seeds = flag.Int("model.seeds", 2, "histories of TestModel for each number of copies")
+	seeds = flag.Int("model.seeds", thin.Of(2), "histories of TestModel for each number of copies")
 	first = flag.Uint64("model.first", 0, "the seed of the first of them; 0 takes the seed of the run")
 )
 
