@@ -67,7 +67,7 @@ func downloadObject(p *place) error {
 			r.Header.Set("If-Range", string(version))
 		}
 	}
-	response, err := p.s3.Open(p.ctx, r) //nolint:bodyclose // the server closes the stream
+	response, err := p.s3.Open(p.ctx, r) // the server closes the stream
 	if err != nil {
 		return err
 	}

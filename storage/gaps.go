@@ -99,8 +99,8 @@ func (s *salvage) markGaps(gaps []gap) error {
 // a key that is not in use. The caller deletes the lost blobs. It must come before the first Copy.
 func (m *Move) AcceptGaps() error {
 	v := m.v
-	m.gaps = v.gaps()
-	if v.HollowBelow() > 0 || slices.ContainsFunc(m.gaps, func(g gap) bool { return g.isUnknown() && !g.isFillable(v.superblock.Version, v.SizeBytes()) }) {
+	*m.gaps = v.gaps()
+	if v.HollowBelow() > 0 || slices.ContainsFunc(*m.gaps, func(g gap) bool { return g.isUnknown() && !g.isFillable(v.superblock.Version, v.SizeBytes()) }) {
 		return fmt.Errorf("%w: this damage can't be given up: volume.export saves the intact blobs", ErrReadOnly)
 	}
 	return nil
@@ -118,7 +118,7 @@ func (m *Move) fillGaps() error {
 		})
 	}
 	version := m.v.superblock.Version
-	for _, g := range m.gaps {
+	for _, g := range *m.gaps {
 		if !g.isUnknown() {
 			continue
 		}

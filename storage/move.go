@@ -34,7 +34,7 @@ type Move struct {
 	to      Files
 	copied  int64     // up to this offset of the log's file, as a plain copy has it
 	marked  *suspects // the records that were copied as lost
-	gaps    []gap     // see AcceptGaps
+	gaps    *[]gap    // see AcceptGaps; a pointer, because the released type is comparable
 }
 
 const moveChunkBytes = 1 << 20
@@ -55,7 +55,7 @@ func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 	case status.SpareBytes < uint64(v.StoredBytes()):
 		return nil, &NoRoomError{Dir: d.Path, NeedBytes: v.StoredBytes(), RoomBytes: int64(status.SpareBytes)}
 	}
-	m := &Move{s: s, v: v, content: v.content.Load(), dir: dir, to: Files{disk, d.Path, v.collection, v.id}}
+	m := &Move{gaps: new([]gap), s: s, v: v, content: v.content.Load(), dir: dir, to: Files{disk, d.Path, v.collection, v.id}}
 	m.source, m.marked = m.content.dat, new(suspects)
 	if _, err := disk.Stat(m.to.Base() + ".dat"); !stays && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%w as %s.dat, which is not served: remove its files if it is an old copy", ErrVolumeExists, m.to.Base()), err)
@@ -115,7 +115,7 @@ func (m *Move) copyLog(end int64, turn func(dir string, n int) error) error {
 		shift = coded.place(m.copied) - m.copied
 	}
 	err := m.copy(".dat", m.copied+shift, end+shift, turn, func(p []byte, offset int64) error {
-		marked, err := m.v.salvageFrom(m.content, m.source, m.gaps, p, offset-shift)
+		marked, err := m.v.salvageFrom(m.content, m.source, *m.gaps, p, offset-shift)
 		m.marked.noteDamage(marked...)
 		return err
 	})
