@@ -85,7 +85,7 @@ func logServers(t *testing.T, n int) (*Client, *Volume, []*logServer) {
 	c.clock = &waits{}
 	t.Cleanup(func() { c.Close() })
 	log := make([]byte, 150<<20)
-	for i := range log {
+	for i := 0; i < len(log); i += 1021 { // to write each byte takes many seconds under the race detector
 		log[i] = byte(i>>13) ^ byte(i)
 	}
 	v := &Volume{ID: 3}

@@ -12,12 +12,14 @@ import (
 
 	"weed/cmd/internal/local"
 	"weed/cmd/internal/node"
+	"weed/internal/test/thin"
 	"weed/internal/text/spelling"
 	"weed/shell"
 )
 
 // Each command gets as far as the file of the secret, which is missing. So none of them reaches a server.
 func TestEveryAdvisedCommandParses(t *testing.T) {
+	thin.Omit(t)
 	kinds, err := os.ReadFile("../internal/cluster/problems/testdata/kinds.txt")
 	if err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/test/thin"
 )
 
 var update = flag.Bool("update", false, "write the golden files of testdata anew")
@@ -91,6 +92,7 @@ func begins(text, prefix string) bool {
 
 // TestHelp compares the help of every command with its golden file.
 func TestHelp(t *testing.T) {
+	thin.Omit(t)
 	pages := map[string]string{"weed": "help", "weed-all": "help -all", "key-create": "help key create", "key-create-all": "help -all key create"}
 	for _, name := range cli.CommandNames(newRoot()) {
 		pages[name] = "help " + name

@@ -12,11 +12,13 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/settings"
 	"weed/internal/test/testfiles"
+	"weed/internal/test/thin"
 )
 
 // TestNoSettingIsDropped writes each pair of keys of which one begins the other, in both orders and in each notation of TOML.
 // The server takes both values, or it refuses the file and names the notation that works.
 func TestNoSettingIsDropped(t *testing.T) {
+	thin.Omit(t)
 	path, pairs := filepath.Join(t.TempDir(), "weed.toml"), 0
 	root := newRoot()
 	create := map[string]func() *cobra.Command{"master": newMaster, "volume": newVolume, "filer": newFiler, "s3": newS3, "server": newServer}

@@ -10,6 +10,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/internal/test/testfiles"
+	"weed/internal/test/thin"
 )
 
 // configured runs a command line with variables and a file weed.toml. Runs of blanks in its output become one.
@@ -85,6 +86,7 @@ func TestConfig(t *testing.T) {
 
 // TestEveryFlagHasItsVariable sets all variables that "weed config" names. Each must reach its own flag, and no other.
 func TestEveryFlagHasItsVariable(t *testing.T) {
+	thin.Omit(t)
 	row := regexp.MustCompile(`(?m)^(\S+) (\S+) default (WEED_\w+)$`)
 	for _, command := range cli.ServerCommands {
 		t.Run(command, func(t *testing.T) {
