@@ -1,10 +1,10 @@
 package trustedtime
 
 import (
-	"math"
 	"context"
 	"errors"
 	"log/slog"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
