@@ -22,7 +22,7 @@ type gap struct {
 
 func (g gap) isUnknown() bool { return g.header == record.Header{} }
 
-// fillerSize returns the size of the shortest record that covers the gap. It has room for a mark.
+// fillerSize returns the size of the shortest record that covers the gap. It has space for a mark.
 func (g gap) fillerSize(version Version) int64 {
 	shortest := record.LengthOf(version, 0)
 	length := max((g.to-g.from+record.Alignment-1)/record.Alignment*record.Alignment, shortest)

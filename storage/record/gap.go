@@ -6,7 +6,7 @@ import "encoding/binary"
 //
 //	0 4 | 0 8 | size 4 | gapMagic 4
 //
-// The size is that of a record which would fill the stretch, so readers find the next record. The mark is damage to every release. It
+// A record of this size would fill the stretch, so readers find the next record. The mark is damage to every release. It
 // keeps the recovery of a restored log from taking the zeros for a torn tail, which would hide that writes are missing.
 const gapMagic = 0xCC474150
 

@@ -48,7 +48,7 @@ func (c *Clock) Keep(ctx context.Context, machine func() time.Time, log *slog.Lo
 	var saved wire.TrustedTime
 	for doubted, failed := false, false; ; {
 		now, ends := machine(), ctx.Err() != nil
-		// This follows small jumps for good, so that many short sleeps don't add up to a doubt.
+		// This follows small jumps permanently, so that many short sleeps don't add up to a doubt.
 		c.change(now, func(own wire.TrustedTime) wire.TrustedTime { return own })
 		if c.InDoubt(now) != doubted {
 			if doubted = !doubted; doubted {

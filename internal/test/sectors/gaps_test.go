@@ -56,7 +56,7 @@ func TestGapIsNeverSilent(t *testing.T) {
 					must(t, err)
 				}
 				must(t, errors.Join(other.MkdirAll("/d", 0o700), offline.Receive(filesOn(other), bytes.NewReader(saved), v.SizeBytes(), true)))
-				if _, restored := openTwice(t, other); tornBytes != 3 || len(hit) > 1 { // three bytes have no room for a mark, or for a write
+				if _, restored := openTwice(t, other); tornBytes != 3 || len(hit) > 1 { // three bytes have no space for a mark, or for a write
 					wantRest("the restored copy", restored, unknown)
 				}
 

@@ -103,7 +103,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	return &o
 }
 
-// ownReadable returns those of the directories that a report calls readable by all users.
+// ownReadable returns the directories that a report calls readable by all users.
 func ownReadable(o *wire.Overview, dirs []string) (readable []string) {
 	for _, s := range problems.Servers(o) {
 		for i := range s.Disks {

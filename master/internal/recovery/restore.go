@@ -19,7 +19,7 @@ func Beyond(old *wire.Records) (blob.Key, blob.VolumeID) {
 
 // Follow makes this cluster assign only keys and volume ids beyond those of a backup.
 func (rc *Controller) Follow(old *wire.Records) error {
-	if blob.Key(old.LastKey) > state.MaxKey { // it would use up all keys for good
+	if blob.Key(old.LastKey) > state.MaxKey { // it would use up all keys permanently
 		return fmt.Errorf("%w: no cluster has assigned the key %d", state.ErrMalformed, old.LastKey)
 	}
 	key, id := Beyond(old)

@@ -53,7 +53,7 @@ func nextRunTime(all []Entry, now time.Time) time.Time {
 }
 
 // checkLatest refuses to take a point of the future for the latest point. Releases up to 0.6.0 don't keep the order of runs, so they may have
-// saved other points after it. If all points are in the future, the wrong clock is that of this machine.
+// saved other points after it. If all points are in the future, this machine has the wrong clock.
 func checkLatest(points []Entry, now time.Time) error {
 	last := points[len(points)-1]
 	for _, e := range slices.Backward(points) {
