@@ -23,6 +23,13 @@ func TestMinIOFormWidensNoSetting(t *testing.T) {
 		{"-configFile=weed.toml", "", "127.0.0.3 127.0.0.3 *"},
 		{"", "WEED_S3_IP_BIND=127.0.0.1", "127.0.0.1 0.0.0.0 *"},
 		{"--address 127.0.0.4:9000", "WEED_IP=127.0.0.1", "127.0.0.4 127.0.0.1 *"},
+		{"", "MINIO_BROWSER=off WEED_IP=192.0.2.1", "192.0.2.1 127.0.0.1 *"},
+		{"-ip=192.0.2.1 -ip.bind=0.0.0.0", "MINIO_BROWSER=off", "0.0.0.0 127.0.0.1 *"},
+		{"--console-address [::1]:9001", "WEED_IP_BIND=0.0.0.0", "0.0.0.0 ::1 *"},
+		{"--console-address 192.0.2.2:9001", "WEED_IP=192.0.2.1", "192.0.2.1 192.0.2.2 *"},
+		{"--address 127.0.0.1:9000", "WEED_IP=192.0.2.1", "127.0.0.1 127.0.0.1 *"},
+		{"--address 127.0.0.1:9000 -ip=192.0.2.1", "", "127.0.0.1 192.0.2.1 *"},
+		{"-ip=127.0.0.2 -peers=127.0.0.2,127.0.0.3,127.0.0.4", "MINIO_BROWSER=off", "127.0.0.2 127.0.0.2 *"},
 		{"-allowedOrigins=http://a", "", "0.0.0.0 0.0.0.0 "},
 		{"", "WEED_S3_ALLOWED_ORIGINS=http://a", "0.0.0.0 0.0.0.0 http://a"},
 	} {
@@ -40,6 +47,14 @@ func TestMinIOFormWidensNoSetting(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s %s: %q, want %q", c.variables, c.flags, got, c.want)
 		}
+	}
+}
+
+func TestAClosedConsoleContradictsPeers(t *testing.T) {
+	p := settings.Process{Dir: t.TempDir(), Environment: []string{"MINIO_BROWSER=off"}}
+	_, err := translateMinIO(newRoot(), strings.Fields("server ./data -ip=192.0.2.1 -peers=192.0.2.1,192.0.2.2,192.0.2.3"), p)
+	if err == nil || !strings.Contains(err.Error(), "MINIO_BROWSER=off closes") {
+		t.Error(err)
 	}
 }
 

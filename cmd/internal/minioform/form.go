@@ -171,25 +171,57 @@ func (f *form) listen() error {
 	if err != nil {
 		return err
 	}
+	console, consolePort, err := f.address("console-address", "MINIO_CONSOLE_ADDRESS", net.JoinHostPort(host, "9333"))
+	if err != nil {
+		return err
+	}
+	closedBy := ""
+	if isOff(f.variable("MINIO_BROWSER")) {
+		console, closedBy = "127.0.0.1", "MINIO_BROWSER=off"
+	} else if isLoopback(console) && f.options["console-address"]+f.variable("MINIO_CONSOLE_ADDRESS") != "" {
+		closedBy = "a --console-address on loopback"
+	}
 	own := cmp.Or(f.given["ip.bind"], f.given["ip"])
+	if own != "" && isAnywhere(host) {
+		host = own
+	}
 	f.add("-s3", "-s3.port="+port)
-	if f.given["s3.ip.bind"] == "" && (own == "" || !isAnywhere(host)) {
+	if f.given["s3.ip.bind"] == "" {
 		f.add("-s3.ip.bind=" + host)
 	}
 	f.add("-s3.dropSlash")
-	host, port, err = f.address("console-address", "MINIO_CONSOLE_ADDRESS", net.JoinHostPort(host, "9333"))
-	if isOff(f.variable("MINIO_BROWSER")) {
-		host = "127.0.0.1"
-		f.note("with MINIO_BROWSER=off, the console listens on %s", cmp.Or(own, host))
-	}
-	switch {
-	case isAnywhere(host) && own == "":
-		f.add("-ip.bind=" + host)
-	case !isAnywhere(host) && f.given["ip"] == "" && (own == "" || own == host || isAnywhere(own)): // the servers must reach each other at -ip
-		f.add("-ip=" + host)
-	}
-	f.add("-master.port="+port, "-readTokens")
+	err = f.placeConsole(console, own, closedBy)
+	f.add("-master.port="+consolePort, "-readTokens")
 	return err
+}
+
+// placeConsole chooses between MinIO's host for the console and the address that the user has given to weed, which may be "".
+// closedBy names the setting that keeps other machines from the console, if there is one.
+func (f *form) placeConsole(host, own, closedBy string) error {
+	if closedBy != "" {
+		f.note("with %s, only this machine reaches the console, and the ports of the master, the volume server and the filer", closedBy)
+	}
+	isWide := func(address string) bool { return address != "" && !isLoopback(address) }
+	switch ip, bind := f.given["ip"], f.given["ip.bind"]; {
+	case closedBy != "" && (isWide(ip) || isWide(bind)):
+		if f.given["peers"] != "" {
+			return cli.UsageErrorf("%s closes the console's port, but the machines of -peers need that port: "+
+				"remove that setting of MinIO. The console asks for a key", closedBy)
+		}
+		f.ours = append(f.ours, "-ip="+host, "-ip.bind="+host) // the last flag wins
+	case isLoopback(own) && own != host: // nothing is narrower
+	case isAnywhere(host):
+		if own == "" {
+			f.add("-ip.bind=" + host)
+		}
+	case bind == "" || ip == "" && (bind == host || isAnywhere(bind)): // the servers must reach each other at -ip
+		f.add("-ip=" + host) // this wins over a variable and a file, but not over the user's flag
+	}
+	return nil
+}
+
+func isLoopback(host string) bool {
+	return host == "localhost" || net.ParseIP(cli.PlainHost(host)).IsLoopback()
 }
 
 func isAnywhere(host string) bool { return net.ParseIP(cli.PlainHost(host)).IsUnspecified() }
