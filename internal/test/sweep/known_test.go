@@ -30,6 +30,7 @@ func TestKnownFaults(t *testing.T) {
 		{filer, "POST", wire.PathRestoreItem, `{"Bucket":"photos","Key":"a"}`},
 		{filer, "POST", wire.PathImport, `{"Op":"put","Bucket":"photos","Version":{"Key":"a","Size":-1}}`},
 		{master, "POST", wire.PathRecordsRestore, `{"lastKey":18446744073709551615}`},
+		{master, "POST", wire.PathRecordsRestore, `{"lastKey":9223372036854775000}`},
 		{volume, "POST", wire.PathVolumeImport + "?volumeId=9", "this is no log of a volume"},
 		{console, "PUT", "/ui/content", ""},
 	} {

@@ -10,6 +10,9 @@ import (
 	"weed/master/state"
 )
 
+// minKeysLeft is how many keys a backup must leave. Even a cluster that has taken over the highest possible key has 256 times as many.
+const minKeysLeft = 1 << 32
+
 // Beyond returns a key and a volume id far above those of a backup. The old cluster has gone on after the backup, and clients still have those fids.
 func Beyond(old *wire.Records) (blob.Key, blob.VolumeID) {
 	key := min(blob.Key(old.LastKey), state.MaxKey)
@@ -19,8 +22,8 @@ func Beyond(old *wire.Records) (blob.Key, blob.VolumeID) {
 
 // Follow makes this cluster assign only keys and volume ids beyond those of a backup.
 func (rc *Controller) Follow(old *wire.Records) error {
-	if blob.Key(old.LastKey) > state.MaxKey { // it would use up all keys permanently
-		return fmt.Errorf("%w: no cluster has assigned the key %d", state.ErrMalformed, old.LastKey)
+	if blob.Key(old.LastKey) > state.MaxKey-minKeysLeft { // the sequence never falls
+		return fmt.Errorf("%w: the last key %d would leave this cluster too few keys for new blobs", state.ErrMalformed, old.LastKey)
 	}
 	key, id := Beyond(old)
 	if _, err := node.Propose(rc.term.Ctx, rc.term.Store, state.RaiseVolumeID(id)); err != nil {
