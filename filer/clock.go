@@ -27,7 +27,7 @@ func (d *Deps) awaitClock(ctx context.Context) bool {
 }
 
 // fetchClock asks all masters for the trusted time until one has it, and logs doubts until stop is called. It waits briefly for the first
-// responses: with a clock of 1970, the first writes would otherwise expire as soon as the clock is corrected.
+// responses, so that a wrong clock does not date the first writes.
 func (r *storeReporter) fetchClock(ctx context.Context, masters []string) (stop func()) {
 	clock := r.deps.Clock
 	ctx, cancel := context.WithCancel(ctx)

@@ -56,6 +56,8 @@ type Config struct {
 	Disk bool
 	// Cutoff is the time by which blobs expire; Now by default. It differs from Now, which stamps new blobs, while the clock is in doubt.
 	Cutoff func() time.Time
+	// Latest stamps new blobs that have a time to live; Now by default. It is later than Now while the true time may be later.
+	Latest func() time.Time
 }
 
 func (c Config) withDefaults() Config {
@@ -64,6 +66,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Now == nil {
 		c.Now = time.Now
+	}
+	if c.Latest == nil {
+		c.Latest = c.Now
 	}
 	if c.Cutoff == nil {
 		c.Cutoff = c.Now

@@ -210,12 +210,11 @@ func (l *Log) write() error {
 // timeOf returns the time of a batch, in Unix nanoseconds. Origin.AsOf never falls, so a clock that was ahead may have left it in the future.
 // A time to live then counts from there: otherwise each compaction would take the new blob for expired.
 func (l *Log) timeOf(batch []*Change) int64 {
-	now, asOf := max(l.v.cfg.Now().UnixNano(), 0), l.v.Origin().AsOf
 	expires := func(c *Change) bool { return !c.Delete && (!c.Needle.TTL.IsZero() || !l.v.superblock.TTL.IsZero()) }
-	if asOf > now && slices.ContainsFunc(batch, expires) {
-		return asOf
+	if slices.ContainsFunc(batch, expires) {
+		return max(l.v.cfg.Latest().UnixNano(), l.v.Origin().AsOf, 0)
 	}
-	return now
+	return max(l.v.cfg.Now().UnixNano(), 0)
 }
 
 // accept gives those changes of a batch that are possible their place and time. It returns where the file will end.

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+	"time"
 
 	"weed/internal/blob"
 	"weed/storage/index"
@@ -16,6 +17,9 @@ import (
 
 // Each server of SeaweedFS writes its own log, so two copies of a volume differ in bytes, and after an outage in blobs. Before one is
 // replaced by the other, the other takes what is newer in it.
+
+// misdatedFrom is how far in the future the time of a record must be to count as wrong. Good clocks differ by less.
+const misdatedFrom = time.Hour
 
 // Latest is a record that says how a key stands: its live needle, or a tombstone of a key that is not live.
 type Latest struct {
@@ -129,13 +133,13 @@ func (a *Additions) takeNewer(ctx context.Context, other OtherCopy, from, own in
 		for i := 0; i < len(page) && err == nil; i++ {
 			progress.Add(1)
 			from = page[i].Offset + page[i].Length
-			err = a.takeIfNewer(&page[i], other, tombstones, met)
+			err = a.takeIfNewer(&page[i], other, own, tombstones, met)
 		}
 	}
 	return err
 }
 
-func (a *Additions) takeIfNewer(theirs *Latest, other OtherCopy, tombstones *index.Map, met func(*Latest, bool) error) error {
+func (a *Additions) takeIfNewer(theirs *Latest, other OtherCopy, own int64, tombstones *index.Map, met func(*Latest, bool) error) error {
 	at, _, live := a.content.find(theirs.Key)
 	loc, deleted := tombstones.Get(theirs.Key)
 	if !live {
@@ -149,6 +153,11 @@ func (a *Additions) takeIfNewer(theirs *Latest, other OtherCopy, tombstones *ind
 	same := !live && deleted && theirs.Deleted || live && !theirs.Deleted && ours.Cookie == theirs.Cookie && ours.Sum == theirs.Sum
 	if err != nil || same || ours.AppendAtNs >= theirs.AppendAtNs {
 		return err
+	}
+	// Both logs have changed the blob since they have parted, and a time of the future says nothing about the order. The volume has gone on
+	// after the other copy had left, so its own change stays.
+	if own > 0 && at >= own && time.Unix(0, int64(theirs.AppendAtNs)).Sub(a.v.cfg.Now()) > misdatedFrom {
+		return nil
 	}
 	if theirs.Length == record.LengthOf(Version3, 0) {
 		return a.addBare(theirs)

@@ -12,6 +12,7 @@ import (
 const saveClockEvery = 24 * time.Hour
 
 func (s *Server) stamp() time.Time  { return s.node.Clock.Stamp(s.cfg.Now()) }
+func (s *Server) latest() time.Time { return s.node.Clock.Latest(s.cfg.Now()) }
 func (s *Server) cutoff() time.Time { return s.node.Clock.Cutoff(s.cfg.Now()) }
 
 func (s *Server) loadClock(store *storage.Store) {

@@ -246,7 +246,8 @@ func (s *Server) openDisks(name string) (err error) {
 	manager := disks.New(disks.Config{
 		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout, SharedDevice: cfg.SharedDevice,
 		Inherited: []string{lifeName, heartbeat.ClusterName, trustedtime.VolumeFile},
-		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: s.stamp, Cutoff: s.cutoff, MinFreePercent: cfg.MinFreePercent, MinFreeBytes: cfg.MinFreeBytes,
+		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: s.stamp, Cutoff: s.cutoff, Latest: s.latest,
+			MinFreePercent: cfg.MinFreePercent, MinFreeBytes: cfg.MinFreeBytes,
 			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network, Disk: cfg.Disk},
 	}, s.node)
 	store, err := manager.Open()

@@ -259,12 +259,16 @@ func (m *mutation) rewrite(old, next *Object, latest bool) error {
 }
 
 // add makes next the latest version of its key, and gives it its id and its lock.
-func (m *mutation) add(latest, next *Object) (err error) {
+func (m *mutation) add(latest, next *Object) error {
+	retainedFrom, err := m.date(next)
+	if err != nil {
+		return err
+	}
 	if !next.DeleteMarker {
 		if err := m.b.Keys().keeps(m.ctx, m.in, next); err != nil {
 			return err
 		}
-		if next.Lock, err = m.in.Locking.lockOf(next.Lock, m.now); err != nil {
+		if next.Lock, err = m.in.Locking.lockOf(next.Lock, retainedFrom); err != nil {
 			return err
 		}
 		if next.Lock.Active(m.cutoff) {

@@ -3,6 +3,8 @@ package objects
 import (
 	"maps"
 	"time"
+
+	"weed/internal/cluster/trustedtime"
 )
 
 // This file has the one rule for the state of a key at an earlier time. A rewind applies it to the versions of a bucket. A recovery
@@ -11,13 +13,18 @@ import (
 // endOf returns the first nanosecond after a time. Versions of the same millisecond count as older, because listings show no finer times.
 func endOf(t time.Time) int64 { return t.Truncate(time.Millisecond).Add(time.Millisecond).UnixNano() }
 
+// horizon returns the Unix nanosecond after which a date comes from a wrong clock.
+func (b *Buckets) horizon() int64 { return b.now().Add(trustedtime.MaxSkew).UnixNano() }
+
 // past is what a key's versions say about a time.
 type past struct {
-	end int64 // see endOf
+	end     int64 // see endOf
+	horizon int64 // see Buckets.horizon
 	// complete says that versions which were removed since the time are shown, too.
 	complete bool
 	then     sighting // the newest version before the time
 	after    sighting // the oldest version after the time
+	misdated sighting // the newest version beyond the horizon
 }
 
 // A sighting is a version that the key has, or that it has lost since the time. The zero value is none.
@@ -44,6 +51,10 @@ func (p *past) see(s sighting) {
 		if p.then.Object == nil || s.follows(p.then) {
 			p.then = s
 		}
+	} else if s.Modified.UnixNano() > p.horizon {
+		if p.misdated.Object == nil || s.follows(p.misdated) {
+			p.misdated = s
+		}
 	} else if p.after.Object == nil || p.after.follows(s) {
 		p.after = s
 	}
@@ -51,6 +62,16 @@ func (p *past) see(s sighting) {
 
 // isKnown reports whether the version of the time is certain.
 func (p *past) isKnown() bool {
+	// A misdated version may have been written before the time, unless the very next version is known to be too late.
+	if p.misdated.Object != nil && (p.then.Object == nil || p.misdated.follows(p.then)) {
+		next := uint64(1)
+		if p.then.Object != nil {
+			next += p.then.lineage.generation
+		}
+		if p.after.Object == nil || p.after.lineage.generation != next {
+			return false
+		}
+	}
 	if p.after.Object == nil {
 		return true
 	}
@@ -63,11 +84,11 @@ func (p *past) isKnown() bool {
 		return !wasThere(after.previous) || after.previous <= then.Modified.UnixNano() || after.generation <= then.lineage.generation+1
 	}
 	if then == nil {
-		return after.born >= p.end
+		return after.born >= p.end && after.born <= p.horizon
 	}
 	// Deleted versions leave a gap in the generations, and one of them may have been the version of the time.
 	missing := after.generation - then.lineage.generation - 1
-	return missing == 0 || missing == 1 && after.previous >= p.end
+	return missing == 0 || missing == 1 && after.previous >= p.end && after.previous <= p.horizon
 }
 
 // rewound returns what gives a key its state of the time. now is its current object, or nil. Action is "" if nothing has to happen.

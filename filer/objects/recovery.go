@@ -70,7 +70,7 @@ func (r *Recovery) read(ctx context.Context, from string) (keys map[string]*reco
 			if len(keys) >= limit {
 				next = key
 			} else {
-				keys[key] = &recoveredKey{past: past{end: end, complete: true}}
+				keys[key] = &recoveredKey{past: past{end: end, horizon: r.From.b.horizon(), complete: true}}
 			}
 		}
 		return keys[key]

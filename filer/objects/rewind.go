@@ -81,7 +81,7 @@ func (v Versions) planRewind(ctx context.Context, bucket string, opts *RewindOpt
 	var latest *Object
 	seen, bytes := 0, int64(0)
 	finish := func() {
-		if key.after.Object == nil { // the key has not changed
+		if key.after.Object == nil && key.misdated.Object == nil { // the key has not changed
 			return
 		}
 		if r := key.rewound(latest.Key, latest.current()); r.Action != "" {
@@ -96,7 +96,7 @@ func (v Versions) planRewind(ctx context.Context, bucket string, opts *RewindOpt
 			if finish(); seen >= scannedInStep || len(keys) >= rewoundInStep || bytes >= rewoundBytesInStep {
 				return keys, one.Key, nil
 			}
-			key, latest = past{end: endOf(opts.To)}, &one.Object
+			key, latest = past{end: endOf(opts.To), horizon: v.b.horizon()}, &one.Object
 		}
 		if seen++; key.then.Object != nil { // the other versions are older
 			continue

@@ -37,8 +37,11 @@ func (b *Buckets) Begin(ctx context.Context, bucket string, o *Object) (upload s
 	if err := checkKey(o.Key); err != nil {
 		return "", err
 	}
+	if err := b.clock.Await(ctx); err != nil { // an idle upload expires
+		return "", err
+	}
 	next := *o
-	next.Modified, next.Size, next.content = b.now(), 0, content{}
+	next.Modified, next.Size, next.content = b.latest(), 0, content{}
 	upload = newUploadID(next.Modified)
 	_, err = b.mutate(ctx, asClient{}, bucket, func(m *mutation) error {
 		if _, err := m.in.Locking.lockOf(next.Lock, m.now); err != nil {
@@ -137,7 +140,7 @@ func (b *Buckets) PutPartWith(ctx context.Context, bucket, key, upload string, n
 	if err != nil {
 		return nil, err
 	}
-	if part.Modified = b.now(); opts.Seal != nil {
+	if part.Modified = b.latest(); opts.Seal != nil {
 		err = opts.Seal(&part.Object)
 	}
 	if err == nil {

@@ -176,6 +176,11 @@ func (v Versions) Change(ctx context.Context, bucket, key, versionID string, opt
 		if err := change(&next); err != nil {
 			return err
 		}
+		if !next.Modified.Equal(old.Modified) {
+			if _, err := m.date(&next); err != nil {
+				return err
+			}
+		}
 		if next.Lock != old.Lock && !m.in.Locking.Enabled {
 			return ErrNoLocking
 		}

@@ -58,7 +58,7 @@ var floors = []floor{
 	{packages: "internal/ops/follow", may: []string{"internal/cluster/live", "internal/security/trust", "internal/wire"}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/ops/backup/target", may: []string{"internal/security/keyfile"}},
-	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/meta/kv", "internal/meta/kv/raw", "internal/text/plaintext", "internal/wire"}},
+	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/cluster/trustedtime", "internal/meta/kv", "internal/meta/kv/raw", "internal/text/plaintext", "internal/wire"}},
 	{packages: "internal/ops/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
 	{packages: "internal/ops/importer", may: []string{"client", "filer/objects", "filer/store", "s3/...", "internal/..."}, tests: []string{"filer/..."}},
 	{packages: "internal/ops/remote", may: []string{"client", "internal/..."}},
@@ -67,7 +67,7 @@ var floors = []floor{
 	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "internal/text/unpack", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
 		tests: []string{"client", "internal/..."}},
 	// The judgement of health reads what clients of the masters get.
-	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/text/termtext", "internal/wire"}},
+	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/cluster/trustedtime", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/text/termtext", "internal/wire"}},
 	{packages: "internal/cluster/capacity", may: []string{"internal/cluster/problems", "internal/text/amount", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.

@@ -3,6 +3,7 @@ package arch
 import (
 	"fmt"
 	"go/ast"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -50,7 +51,7 @@ func checkCallbacks(tr *tree, pkg string) (broken []string) {
 			}
 			switch n.(type) {
 			case *ast.FuncType, *ast.InterfaceType:
-				if len(field.Names) != 1 || field.Names[0].Name != "Now" && field.Names[0].Name != "Cutoff" {
+				if len(field.Names) != 1 || !slices.Contains([]string{"Now", "Cutoff", "Latest"}, field.Names[0].Name) {
 					broken = append(broken, fmt.Sprintf("%s: %s calls nothing above it", tr.fset.Position(field.Pos()), pkg))
 				}
 			}

@@ -15,6 +15,8 @@ type TrustedTime struct {
 	Since int64 `json:"since"` // when a leader has begun this time, or an administrator has confirmed it
 	// Confirmations counts the jumps that administrators have confirmed.
 	Confirmations uint32 `json:"confirmations,omitempty"`
+	// Lags says that the time comes from a file, and that no clock has agreed with it since. So it lacks the time in which the store was off.
+	Lags bool `json:"lags,omitempty"`
 }
 
 // A ClockReport is what a server tells the leader about its times.
@@ -26,6 +28,8 @@ type ClockReport struct {
 	Expires bool `json:"expires,omitempty"`
 	// Ahead are some volumes that were vacuumed at a time which is still in the future.
 	Ahead []uint32 `json:"ahead,omitempty"`
+	// Unsaved says that a master has failed to save the trusted time.
+	Unsaved bool `json:"unsaved,omitempty"`
 }
 
 // ClockStatus is what the leader makes of the reports. It has times only while a clock is in doubt.
@@ -38,6 +42,8 @@ type ClockStatus struct {
 	Witness string   `json:"witness,omitempty"`
 	Expires bool     `json:"expires,omitempty"`
 	Ahead   []uint32 `json:"ahead,omitempty"`
+	// Unsaved is a master that has failed to save the trusted time.
+	Unsaved string `json:"unsaved,omitempty"`
 }
 
 // ClockConfirmed is the result of a confirmation.

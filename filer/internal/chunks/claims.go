@@ -109,11 +109,18 @@ type claims struct {
 	now      func() time.Time
 	clock    *trustedtime.Clock // for the ends of claims, which other filers read
 	pace     pace
+	misdated map[string]misdatedClaim // by id; only clean uses it
 
 	mu    sync.Mutex
 	open  map[Placement]*claim
 	fills map[Placement]*fill
 	runs  uint64 // counts the runs of large chunks
+}
+
+// A misdatedClaim ends much later than a good clock allows. Its owner may still run, so it is released only when nobody renews it.
+type misdatedClaim struct {
+	until time.Time
+	seen  time.Time // when it first had that end
 }
 
 // fill is a claim that is being created. The other fields are final when done is closed.
@@ -343,8 +350,18 @@ func (c *claims) clean(ctx context.Context, all bool) error {
 		return err
 	}
 	var errs []error
+	now, known := c.now(), c.misdated
+	c.misdated = map[string]misdatedClaim{}
 	for _, k := range list {
-		if k.Owner == c.owner || !all && c.clock.Cutoff(c.now()).Before(k.Until) {
+		over := all || !c.clock.Cutoff(now).Before(k.Until)
+		if !over && k.Until.Sub(c.clock.Trusted(now)) > c.lifetime+trustedtime.MaxJump {
+			m := known[k.ID]
+			if !m.until.Equal(k.Until) {
+				m = misdatedClaim{k.Until, now}
+			}
+			c.misdated[k.ID], over = m, now.Sub(m.seen) > c.lifetime
+		}
+		if k.Owner == c.owner || !over {
 			continue
 		}
 		if err := c.store.ReleaseClaim(ctx, k.ID, k.Count); err != nil {

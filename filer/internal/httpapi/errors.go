@@ -19,6 +19,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/bucket/sse"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/http/httprange"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
@@ -159,6 +160,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: client.ErrNoSpace, Status: http.StatusInsufficientStorage, Text: "the disks of the volume servers are full"},
 	{Kind: client.ErrTooLarge, Status: http.StatusRequestEntityTooLarge, Text: "the volume servers refuse chunks of this size: choose a smaller maxMB"},
 	{Kind: client.ErrInvalid, Status: http.StatusBadRequest, Text: "the masters do not know such a collection, replication, ttl or dataCenter"},
+	{Kind: trustedtime.ErrUnknown, Status: http.StatusServiceUnavailable, Text: trustedtime.ErrUnknown.Error(), RetryAfterSeconds: 2},
 	{Kind: client.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the masters or volume servers for this request do not respond: try again", RetryAfterSeconds: 2},
 	{Kind: context.Canceled, Status: http.StatusServiceUnavailable, Text: "the request was cut off", RetryAfterSeconds: 1},
 	{Kind: context.DeadlineExceeded, Status: http.StatusServiceUnavailable, Text: "this took too long: try again", RetryAfterSeconds: 2},

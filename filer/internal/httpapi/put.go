@@ -56,6 +56,9 @@ func (a writeRoutes) put(r *call, path store.Path, dir bool) {
 // putContent stores a content at the path of q. old is the current entry there. whole checks the body after it has been read.
 func (a writeRoutes) putContent(ctx context.Context, q *request, c *content, old *tree.Entry, version store.Version, whole func([md5.Size]byte) error) error {
 	a.Rules.Place(&q.Write, old)
+	if err := a.Files.Date(ctx, &q.Write); err != nil {
+		return err
+	}
 	in, err := a.Chunks.Write(ctx, c.r, c.size, q.Place, q.ChunkBytes, blobMime(c.mime, q))
 	if err != nil {
 		return err

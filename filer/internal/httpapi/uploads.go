@@ -78,7 +78,10 @@ func (a tusRoutes) beginUpload(ctx context.Context, q *request, query, mime, met
 		return nil, tree.ErrTooManyParts
 	}
 	a.Rules.Place(&q.Write, nil)
-	e := &tree.Entry{Mtime: q.Started, Crtime: q.Started, Mode: q.Mode, Mime: mime, TTL: q.TTL, Expires: uploadExpires(q.Started, q.Started, q.TTL),
+	if err := a.Files.Date(ctx, &q.Write); err != nil {
+		return nil, err
+	}
+	e := &tree.Entry{Mtime: q.Started, Crtime: q.Born, Mode: q.Mode, Mime: mime, TTL: q.TTL, Expires: uploadExpires(q.Born, q.Born, q.TTL),
 		Extended: tree.Merge(q.Tags, map[string]string{tusPath: string(q.Path), tusLength: strconv.FormatInt(length, 10), tusQuery: query, tusMetadata: metadata})}
 	if err := tree.CheckTags(e.Extended); err != nil {
 		return nil, err
@@ -126,7 +129,7 @@ func (a tusRoutes) endUpload(ctx context.Context, id string) error {
 
 // uploadRequest rebuilds the request that started the upload.
 func (a tusRoutes) uploadRequest(u *openUpload) (*request, error) {
-	q := &request{Write: tree.Write{Path: store.Path(u.entry.Extended[tusPath]), Started: u.entry.Crtime}}
+	q := &request{Write: tree.Write{Path: store.Path(u.entry.Extended[tusPath]), Started: u.entry.Crtime, Born: u.entry.Crtime}}
 	if err := a.parseQuery(q, u.entry.Extended[tusQuery]); err != nil {
 		return nil, err
 	}
@@ -210,7 +213,7 @@ func (a tusRoutes) extendUpload(ctx context.Context, u *openUpload, in *chunks.P
 				e.MD5 = in.MD5[:]
 				e.Mime += in.Mime
 			}
-			e.Expires = uploadExpires(a.Now(), e.Crtime, e.TTL)
+			e.Expires = uploadExpires(a.Files.Latest(), e.Crtime, e.TTL)
 			return &e, store.Effects{}, tree.CheckSize(&e)
 		},
 	}, u.entry, u.version)

@@ -33,6 +33,9 @@ func (t *Tree) Copy(ctx context.Context, from store.Path, q *Write, overwrite bo
 	if !q.HasTTL && q.TTL.IsZero() {
 		q.TTL, q.Place.TTL = e.TTL, e.TTL.String()
 	}
+	if err := t.Date(ctx, q); err != nil {
+		return err
+	}
 	in, err := t.chunks.Copy(ctx, e.Chunks, e.MD5, q.Place, q.ChunkBytes, TypeOf(from, e))
 	if err != nil {
 		return err

@@ -58,12 +58,12 @@ func appendSlice(to, list []codec.Chunk, from, until int64) []codec.Chunk {
 	return to
 }
 
-// since returns the content with gaps in place of the chunks that were stored before begun.
-func since(list []codec.Chunk, begun time.Time) []codec.Chunk {
+// between returns the content with gaps in place of the chunks that were stored before begun, or that a wrong clock has dated after end.
+func between(list []codec.Chunk, begun, end time.Time) []codec.Chunk {
 	var left []codec.Chunk
 	var at int64
 	for i := range list {
-		if c := &list[i]; !c.IsGap() && c.Mtime > begun.UnixNano() {
+		if c := &list[i]; !c.IsGap() && c.Mtime > begun.UnixNano() && c.Mtime <= end.UnixNano() {
 			left = overlay(left, at, list[i:i+1])
 		}
 		at += list[i].Size

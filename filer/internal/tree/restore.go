@@ -40,6 +40,9 @@ func (t *Tree) Restore(ctx context.Context, q *Write, saved *Entry, item *wire.R
 		return outcomeOf(t.Load(ctx, q.Path, saved))
 	}
 	q.TTL, q.Place.TTL = saved.TTL, saved.TTL.String()
+	if err := t.Date(ctx, q); err != nil {
+		return "", err
+	}
 	in, err := t.chunks.Write(ctx, content, saved.Size(), q.Place, q.ChunkBytes, TypeOf(q.Path, saved))
 	if err != nil {
 		return "", err

@@ -44,6 +44,9 @@ func (t *Tree) Now() Moment {
 	return Moment{t.clock.Stamp(now), t.clock.Cutoff(now)}
 }
 
+// Latest returns the time from which the life of new data counts.
+func (t *Tree) Latest() time.Time { return t.clock.Latest(t.now()) }
+
 func (t *Tree) cutoff() time.Time { return t.clock.Cutoff(t.now()) }
 
 // Run removes expired entries until ctx ends. It walks the tree once in each interval.

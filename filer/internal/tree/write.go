@@ -12,6 +12,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/task/retry"
 )
 
@@ -29,7 +30,19 @@ type Write struct {
 	HasTTL     bool // the request names TTL, so zero means that the file never expires
 	ChunkBytes int64
 	Tags       map[string]string
-	Started    time.Time // the time to live counts from here, so that the file does not outlive its first chunk
+	Started    time.Time
+	Born       time.Time // the time to live counts from here
+}
+
+// Date sets q.Born. It comes before the upload, so that the file does not outlive its first chunk. Errors: trustedtime.ErrUnknown.
+func (t *Tree) Date(ctx context.Context, q *Write) error {
+	if !q.TTL.IsZero() || trustedtime.IsUnset(t.now()) {
+		if err := t.clock.Await(ctx); err != nil {
+			return err
+		}
+	}
+	q.Born = t.Latest()
+	return nil
 }
 
 // Keep writes the entry for an uploaded content. old and version describe the entry at the path before the upload.
@@ -102,7 +115,7 @@ func (q *Write) Compose(now Moment, mime string, in *chunks.Pending, old *Entry)
 	e := &Entry{Mtime: mtime, Crtime: now.Stamp, Mode: q.Mode, Mime: mime + in.Mime, Replication: q.Place.Replication,
 		Collection: q.Place.Collection, TTL: q.TTL, MD5: in.MD5[:], Extended: q.Tags, Chunks: in.Chunks}
 	if d := q.TTL.Duration(); d > 0 {
-		if e.Expires = q.Started.Add(d).Unix(); e.Expired(now.Cutoff) {
+		if e.Expires = q.Born.Add(d).Unix(); e.Expired(now.Cutoff) {
 			return nil, store.Effects{}, fmt.Errorf("%w ttl: it expired before the upload had finished", ErrParameter)
 		}
 	}
@@ -118,7 +131,7 @@ func (q *Write) Compose(now Moment, mime string, in *chunks.Pending, old *Entry)
 			e.Mode = old.Mode
 		}
 		if q.Kind == Overlays { // keep the parts that were uploaded concurrently
-			e.Chunks = overlay(since(old.Chunks, q.Started), 0, in.Chunks)
+			e.Chunks = overlay(between(old.Chunks, q.Started, now.Stamp.Add(trustedtime.MaxSkew)), 0, in.Chunks)
 		}
 		effects.Drops = append(effects.Drops, without(old.FIDs(), e.FIDs())...)
 	}

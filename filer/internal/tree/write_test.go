@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"math/rand/v2"
 	"testing"
@@ -10,15 +11,16 @@ import (
 	"weed/filer/codec"
 	"weed/filer/internal/chunks"
 	"weed/internal/blob"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/test/seeded"
 )
 
 // TestExpiredOnArrival checks that a write fails if the file expires before its upload ends.
 func TestExpiredOnArrival(t *testing.T) {
 	now := time.Now()
-	q := Write{TTL: blob.TTL{Count: 5, Unit: blob.TTLMinute}, Started: now}
+	q := Write{TTL: blob.TTL{Count: 5, Unit: blob.TTLMinute}, Born: now}
 	now = now.Add(4 * time.Minute)
-	if e, _, err := q.Compose(Moment{now, now}, "", &chunks.Pending{}, nil); err != nil || e.Expires != q.Started.Add(5*time.Minute).Unix() {
+	if e, _, err := q.Compose(Moment{now, now}, "", &chunks.Pending{}, nil); err != nil || e.Expires != q.Born.Add(5*time.Minute).Unix() {
 		t.Errorf("%+v, %v", e, err)
 	}
 	now = now.Add(time.Minute)
@@ -78,6 +80,26 @@ func TestOverlay(t *testing.T) {
 			if !bytes.Equal(got, want) {
 				t.Fatalf("seed %d: %q, want %q", seed, got, want)
 			}
+		}
+	}
+}
+
+func TestAnOverwriteKeepsNoChunkOfTheFuture(t *testing.T) {
+	now := time.Now()
+	q, old := Write{Kind: Overlays, Started: now}, &Entry{Chunks: []codec.Chunk{{FID: blob.FileID{Volume: 1, Key: 1}, Size: 9, Mtime: now.AddDate(10, 0, 0).UnixNano()}}}
+	in := &chunks.Pending{Chunks: []codec.Chunk{{FID: blob.FileID{Volume: 1, Key: 2}, Size: 3}}}
+	if e, _, err := q.Compose(Moment{now, now}, "", in, old); err != nil || e.Size() != 3 {
+		t.Errorf("%+v, %v", e, err)
+	}
+}
+
+func TestATimeToLiveNeedsTheTrustedTime(t *testing.T) {
+	files := New(nil, nil, nil, time.Now, trustedtime.NewAwaiting())
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for ttl, want := range map[blob.TTL]error{{}: nil, {Count: 5, Unit: blob.TTLMinute}: trustedtime.ErrUnknown} {
+		if err := files.Date(ended, &Write{TTL: ttl}); !errors.Is(err, want) {
+			t.Errorf("ttl %q: %v", ttl, err)
 		}
 	}
 }

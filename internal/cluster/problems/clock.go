@@ -5,17 +5,11 @@ import (
 	"strings"
 	"time"
 
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/text/amount"
 	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
-
-// maxSkew is how far good clocks may differ.
-const maxSkew = 15 * time.Minute
-
-// IsUnsetClock reports whether a clock shows a time before this program was written. Nobody may confirm such a time: all data that is written
-// with it would expire when the clock is corrected.
-func IsUnsetClock(t time.Time) bool { return t.Year() < 2025 }
 
 func minuteOf(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") }
 
@@ -26,7 +20,7 @@ func isHarmlessJump(c *wire.ClockStatus) bool {
 
 func doubtOf(c *wire.ClockStatus) Problem {
 	machine, kind := time.UnixMilli(c.Machine).UTC(), ClockJumped
-	if c.Witness != "" || IsUnsetClock(machine) {
+	if c.Witness != "" || trustedtime.IsUnset(machine) {
 		kind = ClockWrong
 	}
 	return New(kind, Fields{"name": c.Doubted[0], "others": strings.Join(c.Doubted[1:], ", "), "witness": c.Witness,
@@ -37,8 +31,11 @@ func ofClock(o *wire.Overview, now time.Time) (all []Problem) {
 	if len(o.Clock.Doubted) > 0 && !isHarmlessJump(&o.Clock) {
 		all = append(all, doubtOf(&o.Clock))
 	}
+	if o.Clock.Unsaved != "" {
+		all = append(all, New(ClockUnsaved, Fields{"name": o.Clock.Unsaved}))
+	}
 	latest := time.UnixMilli(max(now.UnixMilli(), o.Clock.Trusted, o.Clock.Machine))
-	if at := time.Unix(o.Backup.Time, 0); at.Sub(latest) > maxSkew {
+	if at := time.Unix(o.Backup.Time, 0); at.Sub(latest) > trustedtime.MaxSkew {
 		all = append(all, New(BackupMisdated, Fields{"date": minuteOf(at)}))
 	}
 	return all
@@ -62,7 +59,7 @@ func clockNotes(c *wire.ClockStatus, style spelling.Style) (notes []string) {
 // BackupAge says how old a backup is, as in "3 hours ago".
 func BackupAge(b wire.BackupStatus, now time.Time) string {
 	at := time.Unix(b.Time, 0)
-	if at.Sub(now) > maxSkew {
+	if at.Sub(now) > trustedtime.MaxSkew {
 		return "dated " + minuteOf(at)
 	}
 	return amount.Age(now.Sub(at)) + " ago"

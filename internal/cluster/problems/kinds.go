@@ -57,6 +57,7 @@ const (
 	DiskOldState        Kind = "disk_old_state"
 	ClockJumped         Kind = "clock_jumped"
 	ClockWrong          Kind = "clock_wrong"
+	ClockUnsaved        Kind = "clock_unsaved"
 	BackupFailed        Kind = "backup_failed"
 	BackupMisdated      Kind = "backup_misdated"
 	BackupLate          Kind = "backup_late"

@@ -119,6 +119,7 @@ var faults = map[Kind]func(*store){
 	BackupFailed:      func(s *store) { s.Backup.Failure = "site.key: {reason} no such file" },
 	ClockJumped:       withClock(10, "", true),
 	ClockWrong:        withClock(10, "b:9333", false),
+	ClockUnsaved:      func(s *store) { s.Clock.Unsaved = "a:9333" },
 	BackupMisdated:    func(s *store) { s.Backup.Time = testTime.AddDate(10, 0, 0).Unix() },
 	BackupLate:        func(s *store) { s.Backup.Time = testTime.AddDate(0, 0, -3).Unix() },
 	MirrorTrouble:     withWarning(wire.StoreSiteTrouble, "photos: the mirror is full."),

@@ -6,6 +6,8 @@
 package trustedtime
 
 import (
+	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,20 +18,35 @@ import (
 // MaxJump is the largest jump that is followed without a confirmation. The time in which a store is off counts as a jump.
 const MaxJump = 30 * 24 * time.Hour
 
+// MaxSkew is how far good clocks may differ.
+const MaxSkew = 15 * time.Minute
+
+// awaitTime is how long a write waits for the first response of a master. That is enough for an election.
+const awaitTime = 5 * time.Second
+
+// ErrUnknown refuses a write whose date must be right.
+var ErrUnknown = errors.New("this write needs the trusted time, but no master has responded since this server has started: start the masters, and try again")
+
 // endOfMonotonic is the Unix second of the year 2157, from which a time.Time has no space for the monotonic clock.
 const endOfMonotonic = 5_901_206_400
 
 // Agree reports whether two times are no further apart than MaxJump.
 func Agree(a, b time.Time) bool { return a.Round(0).Sub(b).Abs() <= MaxJump }
 
+// IsUnset reports whether a clock shows a time before this program was written. Nobody may confirm such a time: all data that is written
+// with it would expire when the clock is corrected.
+func IsUnset(t time.Time) bool { return t.Year() < 2025 }
+
 // A Clock is the trusted time of one server. The argument now of its methods is a reading of the machine's clock.
-// A Clock without a trusted time trusts the machine. A nil Clock does so, too, in Trusted, Stamp, Cutoff and InDoubt.
+// A Clock without a trusted time trusts the machine. A nil Clock does so, too, in the methods that return a time.Time, and in Await and InDoubt.
 type Clock struct {
 	changed chan struct{} // capacity 1: wakes Keep
 
 	mu     sync.Mutex // orders the writers of anchor
 	anchor atomic.Pointer[anchor]
 	awaits atomic.Bool
+
+	unsaved atomic.Bool
 }
 
 // An anchor ties a trusted time to the monotonic clock.
@@ -50,6 +67,18 @@ func NewAwaiting() *Clock {
 
 // Awaits reports whether a Clock of NewAwaiting has not heard from a master yet.
 func (c *Clock) Awaits() bool { return c != nil && c.awaits.Load() }
+
+// Await waits briefly until a master has responded. Errors: ErrUnknown.
+func (c *Clock) Await(ctx context.Context) error {
+	const step = 20 * time.Millisecond
+	for waited := time.Duration(0); c.Awaits(); waited += step {
+		if waited >= awaitTime || ctx.Err() != nil {
+			return ErrUnknown
+		}
+		time.Sleep(step)
+	}
+	return nil
+}
 
 func (a *anchor) read(now time.Time) time.Time {
 	if a == nil {
@@ -85,6 +114,23 @@ func (c *Clock) Stamp(now time.Time) time.Time {
 	return now
 }
 
+// Latest returns the time from which the life of new data counts. It is the same as Stamp, unless the trusted time lags. The correction of the
+// clock may then move the trusted time by up to MaxJump without a confirmation, and that must not shorten the life of the data.
+func (c *Clock) Latest(now time.Time) time.Time {
+	if c == nil {
+		return now
+	}
+	a := c.anchor.Load()
+	switch trusted := a.read(now); {
+	case !trusted.After(now):
+		return now
+	case a.Lags:
+		return trusted.Add(MaxJump)
+	default:
+		return trusted
+	}
+}
+
 // Cutoff returns the time by which data and locks expire.
 func (c *Clock) Cutoff(now time.Time) time.Time {
 	if c.Awaits() {
@@ -99,8 +145,8 @@ func (c *Clock) Reading(now time.Time) wire.TrustedTime {
 	if a == nil {
 		return wire.TrustedTime{}
 	}
-	reading := a.TrustedTime
-	reading.Time = max(a.read(now).UnixMilli(), 1)
+	reading, trusted := a.TrustedTime, a.read(now)
+	reading.Time, reading.Lags = max(trusted.UnixMilli(), 1), a.Lags && !trusted.Equal(now)
 	return reading
 }
 

@@ -120,3 +120,61 @@ func TestFalseReportDoesNotOutrankAConfirmation(t *testing.T) {
 		}
 	}
 }
+
+// jump returns the machine's clock after a jump. The monotonic clock does not jump, so the anchor keeps its distance from that clock.
+func jump(c *Clock, now time.Time, by time.Duration) time.Time {
+	a := c.anchor.Load()
+	c.anchor.Store(&anchor{a.TrustedTime, a.at.Add(by)})
+	return now.Add(by)
+}
+
+func TestAJumpWhileTheServerRuns(t *testing.T) {
+	for _, by := range []time.Duration{3650 * day, time.Unix(0, 0).Sub(today)} {
+		c := New()
+		c.Begin(today)
+		now := jump(c, today, by).Add(day)
+		if !c.Cutoff(now).Equal(today.Add(day)) || !c.Latest(now).Equal(c.Stamp(now)) {
+			t.Errorf("a day after a jump of %v: cutoff %v, latest %v", by, c.Cutoff(now), c.Latest(now))
+		}
+		if c.InDoubt(jump(c, now, -by)) {
+			t.Errorf("the clock has come back by %v, and is still in doubt", by)
+		}
+	}
+}
+
+func TestNoCorrectionShortensALife(t *testing.T) {
+	for _, off := range []time.Duration{0, day, MaxJump, MaxJump + day} {
+		now := time.Unix(0, 0)
+		leader, filer := booted(now), NewAwaiting()
+		filer.Follow(leader.Reading(now), now)
+		born := filer.Latest(now)
+		now = jump(leader, now, today.Add(off).Sub(now))
+		if leader.Cutoff(now).After(born) || !leader.Latest(now).Equal(now) {
+			t.Errorf("off for %v: born %v, cutoff %v, latest %v", off, born, leader.Cutoff(now), leader.Latest(now))
+		}
+	}
+}
+
+func TestOneGoodClockEndsTheLag(t *testing.T) {
+	unset, truth := time.Unix(0, 0), today.Add(day)
+	leader := booted(unset)
+	if leader.Consider(booted(truth).Reading(truth), unset); !leader.Latest(unset).Equal(truth) {
+		t.Error(leader.Latest(unset))
+	}
+}
+
+func TestASaveThatHangsBlocksNoStop(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		c, saves, disk := booted(time.Now()), make(chan []byte, 100), make(chan error)
+		defer close(disk)
+		c.Keep(ctx, time.Now, slog.New(slog.DiscardHandler), time.Hour, func(file []byte) error {
+			saves <- file
+			return <-disk
+		})
+		if !c.Unsaved() || len(saves) != 1 {
+			t.Errorf("unsaved: %v, after %d saves", c.Unsaved(), len(saves))
+		}
+	})
+}

@@ -112,7 +112,7 @@ func TestOneBackupRanAhead(t *testing.T) {
 		t.Errorf("a restore while the order is not known: %v", err)
 	}
 
-	s := &Schedule{Cluster: c, Repo: r, Every: time.Nanosecond, Options: Options{Keep: repo.Keep{"": 1}}, Log: slog.New(slog.DiscardHandler)}
+	s := &Schedule{Cluster: c, Repo: r, Every: time.Nanosecond, Options: Options{Keep: repo.Keep{"": 2}}, Log: slog.New(slog.DiscardHandler)}
 	if wait := max(s.step(ctx), s.restAfter(ahead)); wait > s.Every {
 		t.Errorf("the schedule waits for %v", wait)
 	}
@@ -120,11 +120,16 @@ func TestOneBackupRanAhead(t *testing.T) {
 	if check(t, err); latest.Time.After(time.Now()) || reported.Load().Time != latest.Time.Unix() {
 		t.Errorf("a restore takes the point of %v, and the masters hear %+v", latest.Time, reported.Load())
 	}
-	if p, err := r.Find(ctx, ahead); err != nil || p.Time.UnixMilli() != ahead.UnixMilli() {
+	if p, err := r.Find(ctx, ahead.Truncate(time.Millisecond)); err != nil || p.Time.UnixMilli() != ahead.UnixMilli() {
 		t.Errorf("the misdated point by its time: %+v, %v", p, err)
 	}
-	if files, _ := os.ReadDir(filepath.Join(dir, "points")); len(files) != 2 {
-		t.Errorf("the target has %v, want the misdated point and the latest point", files)
+	if p, err := r.Find(ctx, ahead.Add(time.Hour)); err != nil || !p.Time.Equal(latest.Time) {
+		t.Errorf("a restore to a time after the wrong date: %+v, %v", p, err)
+	}
+	_, err = r.Thin(ctx, repo.Keep{"": 1}, time.Now())
+	check(t, err)
+	if files, _ := os.ReadDir(filepath.Join(dir, "points")); len(files) != 1 {
+		t.Errorf("the target has %v, want only the latest point", files)
 	}
 }
 

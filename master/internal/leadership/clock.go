@@ -41,7 +41,7 @@ func (ls *Watcher) followClock(ctx context.Context) {
 			var theirs wire.TrustedTime
 			within, cancel := context.WithTimeout(ctx, time.Second)
 			// A leader of release 0.6.0 refuses the request. Other failures are reported as the absence of that master.
-			if n.Client.PostJSON(within, leader, wire.PathClock, n.Clocks.Report(n.Cfg.Address, n.Now()), &theirs) == nil && !n.Store.IsLeader() {
+			if n.Client.PostJSON(within, leader, wire.PathClock, n.Clocks.OwnReport(n.Now()), &theirs) == nil && !n.Store.IsLeader() {
 				n.Clocks.Follow(theirs, n.Now())
 			}
 			cancel()

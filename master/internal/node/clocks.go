@@ -8,16 +8,12 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/cluster/problems"
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/wire"
 )
 
 // maxClocks bounds the reports that a leader remembers.
 const maxClocks = 16 << 10
-
-// maxLead is how far a good clock may be ahead of the leader's clock.
-const maxLead = 15 * time.Minute
 
 // serverName keeps sentences out of the names that status shows.
 var serverName = regexp.MustCompile(`^[!-~]{1,300}$`)
@@ -38,6 +34,13 @@ type heardClock struct {
 	at time.Time
 }
 
+// OwnReport returns the report of this master. Only masters report a failed save, because other servers get the time from them.
+func (c *Clocks) OwnReport(now time.Time) *wire.ClockReport {
+	r := c.Report(c.cfg.Address, now)
+	r.Unsaved = c.Unsaved()
+	return r
+}
+
 // Hear takes a server's report to the leader, which may be nil, and returns the time that the server is to follow.
 func (c *Clocks) Hear(r *wire.ClockReport, now time.Time) wire.TrustedTime {
 	if r == nil || !serverName.MatchString(r.Server) || len(r.Ahead) > wire.MaxClockNames {
@@ -45,7 +48,7 @@ func (c *Clocks) Hear(r *wire.ClockReport, now time.Time) wire.TrustedTime {
 	}
 	// A report alone must not expire data, because anybody may report to an open cluster. So the leader takes no time that is far beyond
 	// its own two times, unless its clock knows nothing.
-	if time.UnixMilli(r.Trusted.Time).Sub(c.Stamp(now)) <= maxLead || problems.IsUnsetClock(now) {
+	if time.UnixMilli(r.Trusted.Time).Sub(c.Stamp(now)) <= trustedtime.MaxSkew || trustedtime.IsUnset(now) {
 		c.Consider(r.Trusted, now)
 	}
 	c.mu.Lock()
@@ -70,6 +73,9 @@ func (c *Clocks) Status(now time.Time) (s wire.ClockStatus) {
 	trusted := c.Trusted(now)
 	add := func(r wire.ClockReport) {
 		s.Expires, s.Ahead = s.Expires || r.Expires, append(s.Ahead, r.Ahead...)
+		if r.Unsaved {
+			s.Unsaved = r.Server
+		}
 		switch {
 		case trustedtime.Agree(time.UnixMilli(r.Machine), trusted):
 			s.Witness = r.Server
@@ -79,7 +85,7 @@ func (c *Clocks) Status(now time.Time) (s wire.ClockStatus) {
 			s.Doubted = append(s.Doubted, r.Server)
 		}
 	}
-	add(*c.Report(c.cfg.Address, now))
+	add(*c.OwnReport(now))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.prune(now)
@@ -89,7 +95,7 @@ func (c *Clocks) Status(now time.Time) (s wire.ClockStatus) {
 	slices.Sort(s.Ahead)
 	s.Ahead = slices.Compact(s.Ahead)
 	if s.Ahead = s.Ahead[:min(len(s.Ahead), wire.MaxClockNames)]; len(s.Doubted) == 0 {
-		return wire.ClockStatus{Ahead: s.Ahead}
+		return wire.ClockStatus{Ahead: s.Ahead, Unsaved: s.Unsaved}
 	}
 	return s
 }
@@ -108,7 +114,7 @@ func (c *Clocks) ConfirmDate(date string, now time.Time) (changed bool, err erro
 		return false, nil
 	case s.Witness != "":
 		return false, fmt.Errorf("%w: the clocks of %s and %s differ by more than 30 days: correct the wrong clock first", ErrRefused, s.Doubted[0], s.Witness)
-	case problems.IsUnsetClock(now) || !c.Confirm(now):
+	case trustedtime.IsUnset(now) || !c.Confirm(now):
 		return false, fmt.Errorf("%w: the date %s can't be right: correct the clock of %s", ErrRefused, shown, c.cfg.Address)
 	}
 	return true, nil

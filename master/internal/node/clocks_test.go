@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"testing"
@@ -42,5 +43,18 @@ func TestAReportAloneMovesNoTimeAhead(t *testing.T) {
 	}
 	if c.InDoubt(now) || len(c.Status(now).Doubted) != 1 {
 		t.Errorf("%+v", c.Status(now))
+	}
+}
+
+func TestStatusNamesAMasterThatDoesNotSave(t *testing.T) {
+	c := &New(Config{Address: "a:9333"}, slog.New(slog.DiscardHandler), async.RealTime{}).Clocks
+	c.Begin(time.Now())
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, failure := range []error{errors.New("no space"), nil} {
+		c.Keep(ended, time.Now, slog.New(slog.DiscardHandler), time.Hour, func([]byte) error { return failure })
+		if s := c.Status(time.Now()); (s.Unsaved == "a:9333") != (failure != nil) {
+			t.Errorf("after %v: %+v", failure, s)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/http/httprange"
 	"weed/internal/meta/fence"
 	"weed/internal/meta/format"
@@ -87,6 +88,7 @@ var kinds = []struct {
 	{client.ErrNoFreeVolumes, s3err.ServiceUnavailable, "no volume accepts the object: volume servers are down, or their disks or slots are full, or its replication needs more servers (weed shell -c volume.list says more)"},
 	{client.ErrNoSpace, s3err.ServiceUnavailable, "the disks of the volume servers are full"},
 	{client.ErrShardsLost, s3err.ServiceUnavailable, "too few shards of the object can be read: weed shell -c erasure.status shows where they are missing"},
+	{trustedtime.ErrUnknown, s3err.ServiceUnavailable, ownText},
 	{client.ErrUnavailable, s3err.ServiceUnavailable, "the masters or volume servers for this request do not respond, or lack its data: try again, and look at the console if this lasts"},
 	{os.ErrDeadlineExceeded, s3err.RequestTimeout, ""},
 	{io.ErrUnexpectedEOF, s3err.IncompleteBody, ""},

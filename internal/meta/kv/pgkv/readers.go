@@ -31,7 +31,7 @@ type Readers struct {
 	engine  *Engine
 	id      int64
 	reading atomic.Pointer[func(fids []string) []string]
-	failed  atomic.Int64 // when the database was last out of reach, in Unix nanoseconds
+	failed  atomic.Pointer[time.Time] // when the database was last out of reach, with the monotonic clock
 }
 
 var _ store.SharedReads = (*Readers)(nil)
@@ -73,7 +73,7 @@ func (r *Readers) run() {
 		})
 		if err != nil || time.Since(start) > settleTime {
 			reported = time.Time{}
-			r.failed.Store(time.Now().UnixNano())
+			r.failed.Store(new(time.Now()))
 		}
 		if wait = answerEvery; time.Since(asked) < busyFor {
 			wait = busyEvery
@@ -132,7 +132,7 @@ func (r *Readers) BeingRead(ctx context.Context, fids []string) (held []string, 
 			s.query(into(&silent), "SELECT count(*) FROM weed_processes p WHERE seen > now() - "+aliveFor+
 				" AND NOT EXISTS (SELECT FROM weed_answers WHERE question = $1 AND process = p.id)", id)
 		})
-		if silent == 0 && time.Since(time.Unix(0, r.failed.Load())) > settleTime {
+		if failed := r.failed.Load(); silent == 0 && (failed == nil || time.Since(*failed) > settleTime) {
 			break
 		}
 		if !pause.For(ctx, busyEvery) {

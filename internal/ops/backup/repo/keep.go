@@ -48,17 +48,18 @@ func (k Keep) surplus(points []Entry, now time.Time) []Entry {
 	if len(k) == 0 {
 		return nil
 	}
-	// A point from a wrong clock must not push the real ones out.
-	points = slices.DeleteFunc(slices.Clone(points), func(e Entry) bool { return e.Time.After(now) })
 	kept := map[string]bool{}
 	for unit, count := range k {
 		last := ""
 		for i := len(points) - 1; i >= 0 && count > 0; i-- {
-			if period := periodOf(&points[i], unit); period != last {
+			// A point of the future must not push the real ones out. Its period is not known, so it stays until later points fill all rules.
+			if points[i].Time.After(now) {
+				kept[points[i].Run] = true
+			} else if period := periodOf(&points[i], unit); period != last {
 				kept[points[i].Run], last = true, period
 				count--
 			}
 		}
 	}
-	return slices.DeleteFunc(points, func(e Entry) bool { return kept[e.Run] })
+	return slices.DeleteFunc(slices.Clone(points), func(e Entry) bool { return kept[e.Run] })
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weed/internal/cluster/trustedtime"
 )
 
 // The time of a point comes from a clock, which may have been wrong. So the time in the id of a run never falls: a run takes an id after
@@ -12,8 +14,6 @@ import (
 
 const (
 	runTimeLayout = "20060102T150405Z"
-	// maxSkew is how far good clocks may differ.
-	maxSkew = 15 * time.Minute
 	// lastYear keeps a forged name from pushing the ids out of their format.
 	lastYear = 9000
 )
@@ -52,13 +52,31 @@ func nextRunTime(all []Entry, now time.Time) time.Time {
 	return next
 }
 
+// upTo returns the points that are not dated after a time. The point for a restore to that time comes last. points are in the order of Points.
+func upTo(points []Entry, at time.Time) []Entry {
+	// The order of saving decides, because the date of a point that ran ahead passes one day. But every point can be chosen by its exact date,
+	// and a point of 1970 may have been saved at any time.
+	fit := func(e Entry) int {
+		switch {
+		case e.Time.Equal(at):
+			return 1
+		case trustedtime.IsUnset(e.Time):
+			return -1
+		}
+		return 0
+	}
+	points = slices.DeleteFunc(slices.Clone(points), func(e Entry) bool { return e.Time.After(at) })
+	slices.SortStableFunc(points, func(a, b Entry) int { return fit(a) - fit(b) })
+	return points
+}
+
 // checkLatest refuses to take a point of the future for the latest point. Releases up to 0.6.0 don't keep the order of runs, so they may have
 // saved other points after it. If all points are in the future, this machine has the wrong clock.
 func checkLatest(points []Entry, now time.Time) error {
 	last := points[len(points)-1]
 	for _, e := range slices.Backward(points) {
 		switch {
-		case e.Time.After(now.Add(maxSkew)):
+		case e.Time.After(now.Add(trustedtime.MaxSkew)):
 		case e.Run == last.Run:
 			return nil
 		default:

@@ -211,13 +211,11 @@ func (r *Repo) Find(ctx context.Context, at time.Time) (*Point, error) {
 		}
 		return p, nil
 	}
-	slices.SortStableFunc(points, byTime)
-	for i, e := range slices.Backward(points) {
-		if !e.Time.After(at) {
-			return r.loadLast(ctx, points[:i+1])
-		}
+	if earlier := upTo(points, at); len(earlier) > 0 {
+		return r.loadLast(ctx, earlier)
 	}
-	return nil, fmt.Errorf("%s has no point at or before %s: its first one is %s", r.Target, at.UTC().Format(TimeLayout), points[0].Time.Format(TimeLayout))
+	first := slices.MinFunc(points, byTime)
+	return nil, fmt.Errorf("%s has no point at or before %s: its first one is %s", r.Target, at.UTC().Format(TimeLayout), first.Time.Format(TimeLayout))
 }
 
 // loadLast loads the last of some points. If that point is unreadable, the error names the latest readable point. Only the operator may

@@ -27,7 +27,7 @@ type Thinned struct {
 }
 
 // Thin removes the points that keep does not name, the drafts of dead runs, and then the files that nothing needs. It may run beside
-// backups and other calls. Points that are dated after now stay, and do not count.
+// backups and other calls. Points that are dated after now do not count.
 func (r *Repo) Thin(ctx context.Context, keep Keep, now time.Time) (done Thinned, err error) {
 	all, err := r.entries(ctx)
 	points := pointsOf(all)

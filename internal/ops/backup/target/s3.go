@@ -35,7 +35,7 @@ type Bucket struct {
 	client *minio.Client
 
 	warnings        sharedWarnings
-	noVersionsUntil atomic.Int64 // in Unix seconds
+	noVersionsUntil atomic.Pointer[time.Time] // with the monotonic clock
 }
 
 func openBucket(path string, cfg S3Config, stallTime time.Duration) (*Bucket, error) {

@@ -28,7 +28,7 @@ type history struct {
 // entries lists the versions and markers of the keys with a prefix, the newest of each key first. It lists nothing if versions can't be listed.
 func (b *Bucket) entries(ctx context.Context, prefix string) iter.Seq2[minio.ObjectInfo, error] {
 	return func(yield func(minio.ObjectInfo, error) bool) {
-		if time.Now().Unix() < b.noVersionsUntil.Load() {
+		if until := b.noVersionsUntil.Load(); until != nil && time.Now().Before(*until) {
 			return
 		}
 		first := true
@@ -53,7 +53,7 @@ func (b *Bucket) entries(ctx context.Context, prefix string) iter.Seq2[minio.Obj
 
 // lackVersions saves the request for a while. A schedule runs for months, and the key may get the right meanwhile.
 func (b *Bucket) lackVersions(why string) {
-	b.noVersionsUntil.Store(time.Now().Add(10 * time.Minute).Unix())
+	b.noVersionsUntil.Store(new(time.Now().Add(10 * time.Minute)))
 	b.warnUnprotected(why)
 }
 
