@@ -65,18 +65,24 @@ func (s *mortals) says(command, text string) {
 }
 
 func (s *mortals) fill() {
-	// A day has a second here, so the objects live for about four months.
-	const rules = `<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>10000000</Days></Expiration>` +
-		`<AbortIncompleteMultipartUpload><DaysAfterInitiation>10000000</DaysAfterInitiation></AbortIncompleteMultipartUpload>` +
-		`<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration></Rule></LifecycleConfiguration>`
+	// A day has a second here, so the objects live for 27 hours, and the objects of 1970 for one hour.
+	const rules = `<LifecycleConfiguration><Rule><Status>Enabled</Status><Filter/><Expiration><Days>100000</Days></Expiration>` +
+		`<AbortIncompleteMultipartUpload><DaysAfterInitiation>100000</DaysAfterInitiation></AbortIncompleteMultipartUpload>` +
+		`<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration></Rule>` +
+		`<Rule><Status>Enabled</Status><Filter><Prefix>of1970</Prefix></Filter><Expiration><Days>3600</Days></Expiration>` +
+		`<AbortIncompleteMultipartUpload><DaysAfterInitiation>3600</DaysAfterInitiation></AbortIncompleteMultipartUpload></Rule></LifecycleConfiguration>`
 	sum := md5.Sum([]byte(rules))
 	s.object(200, http.MethodPut, "/vault", "", "X-Amz-Bucket-Object-Lock-Enabled: true")
 	s.object(200, http.MethodPut, "/vault?lifecycle", rules, "Content-MD5: "+base64.StdEncoding.EncodeToString(sum[:]))
 	s.locked = "/vault/k?versionId=" + s.object(200, http.MethodPut, "/vault/k", "old", "X-Amz-Object-Lock-Mode: COMPLIANCE",
 		"X-Amz-Object-Lock-Retain-Until-Date: "+time.Now().AddDate(7, 0, 0).UTC().Format(time.RFC3339)).Header.Get("X-Amz-Version-Id")
 	s.object(200, http.MethodPut, "/vault/k", "new")
-	s.upload = "/vault/open?uploadId=" + string(regexp.MustCompile(`<UploadId>(.*)</UploadId>`).FindSubmatch(s.object(200, http.MethodPost, "/vault/open?uploads", "").Body)[1])
+	s.upload = s.openUpload("/vault/open")
 	s.file(201, http.MethodPut, "/mortal?ttl=1y", "mortal")
+}
+
+func (s *mortals) openUpload(target string) string {
+	return target + "?uploadId=" + string(regexp.MustCompile(`<UploadId>(.*)</UploadId>`).FindSubmatch(s.object(200, http.MethodPost, target+"?uploads", "").Body)[1])
 }
 
 func (s *mortals) wantAll(status int) {
@@ -111,15 +117,17 @@ func TestAClockThatJumpsDeletesNothing(t *testing.T) {
 	first, second := s.heldVersion(), s.heldVersion()
 
 	s.bootWithClock(time.Until(time.Unix(0, 0)))
-	s.file(201, http.MethodPut, "/of1970?ttl=11M", "in a new volume")
+	s.file(201, http.MethodPut, "/of1970?ttl=1h", "in a new volume")
 	s.object(200, http.MethodPut, "/vault/of1970", "object")
+	upload := s.openUpload("/vault/of1970")
 	s.says("status", "1970-01-01")
 
-	s.bootWithClock(0)
+	s.bootWithClock(20 * time.Hour) // the store was off for so long before its start in 1970
 	s.says("status", "All is well")
 	s.awaitExpiry(first)
 	s.file(200, http.MethodGet, "/of1970", "")
 	s.object(200, http.MethodGet, "/vault/of1970", "")
+	s.object(200, http.MethodGet, upload, "")
 
 	s.bootWithClock(tenYears)
 	s.wantAll(200)

@@ -73,6 +73,8 @@ type Place struct {
 	// Wrap is put before weed on the command line, such as ip netns exec; the process that it starts must
 	// become weed. Empty means nothing.
 	Wrap []string
+	// Program takes the place of Binary, unless it is empty.
+	Program []string
 }
 
 // FreePlace returns a place on loopback.
@@ -135,7 +137,7 @@ func (c *Cluster) start(at Place, command, dirFlag string, flags []string) *Serv
 	host, port, _ := net.SplitHostPort(at.Addr)
 	s := &Server{Addr: at.Addr, Dir: filepath.Join(home, "data")}
 	args := []string{command, "-ip=" + host, "-port=" + port, dirFlag + "=" + s.Dir, "-pulseSeconds=1"}
-	s.Process = startIn(c.t, home, at.Wrap, append(args, flags...)...)
+	s.Process = startIn(c.t, home, at, append(args, flags...)...)
 	s.waitUp()
 	return s
 }
@@ -150,7 +152,7 @@ func (c *Cluster) StartServer(flags ...string) (master, volume *Server) {
 	_, volumePort, _ := net.SplitHostPort(volume.Addr)
 	args := append([]string{"server", "-dir=" + volume.Dir, "-master.port=" + masterPort, "-volume.port=" + volumePort,
 		"-pulseSeconds=1"}, flags...)
-	master.Process = startIn(c.t, home, nil, args...)
+	master.Process = startIn(c.t, home, Place{}, args...)
 	volume.Process = master.Process
 	master.waitUp()
 	volume.waitUp()

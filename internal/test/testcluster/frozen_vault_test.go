@@ -4,28 +4,47 @@ package testcluster_test
 
 import (
 	"errors"
+	"io/fs"
 	"net/http"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"weed/internal/test/pgtest"
 	"weed/internal/test/testcluster"
 )
 
 // thaw unpacks what testdata/COMMIT/freeze.sh has stored with that release, for machines that are not started yet.
+// Their clocks go on from the freeze, so the data is equally old in every run.
 func thaw(t *testing.T, archive string, c *machines) (*frozenStore, *machines) {
 	s := &frozenStore{T: t, dir: t.TempDir()}
 	if out, err := exec.Command("tar", "-C", s.dir, "-xzf", "testdata/"+archive+".tar.gz").CombinedOutput(); err != nil {
 		t.Fatal(err, string(out))
 	}
 	c.secret, s.gateway = filepath.Join(s.dir, "cluster.secret"), c.all[0].s3
+	program := testcluster.WrongClock(t, time.Until(s.lastWrite().Add(time.Hour)))
 	for i, m := range c.all {
+		m.at.Program = program
 		m.dir = filepath.Join(s.dir, "data"+string(rune('1'+i)))
 	}
 	return s, c
+}
+
+// lastWrite returns the time of the newest file in the archive.
+func (s *frozenStore) lastWrite() (last time.Time) {
+	err := filepath.Walk(s.dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && info.Mode().IsRegular() && info.ModTime().After(last) {
+			last = info.ModTime()
+		}
+		return err
+	})
+	if err != nil {
+		s.Fatal(err)
+	}
+	return last
 }
 
 func freeMachines(t *testing.T, n int) *machines {

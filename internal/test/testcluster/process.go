@@ -35,18 +35,21 @@ type Process struct {
 // Start runs weed with args in an empty directory. The process is killed when the test ends, if not before.
 func Start(t testing.TB, args ...string) *Process {
 	t.Helper()
-	return startIn(t, t.TempDir(), nil, args...)
+	return startIn(t, t.TempDir(), Place{}, args...)
 }
 
 // StartAt is Start at a place. The arguments have to name its address.
 func StartAt(t testing.TB, at Place, args ...string) *Process {
 	t.Helper()
-	return startIn(t, t.TempDir(), at.Wrap, args...)
+	return startIn(t, t.TempDir(), at, args...)
 }
 
-func startIn(t testing.TB, dir string, wrap []string, args ...string) *Process {
+func startIn(t testing.TB, dir string, at Place, args ...string) *Process {
 	t.Helper()
-	p := &Process{t: t, dir: dir, wrap: wrap, program: []string{Binary(t)}, args: args}
+	p := &Process{t: t, dir: dir, wrap: at.Wrap, program: at.Program, args: args}
+	if len(p.program) == 0 {
+		p.program = []string{Binary(t)}
+	}
 	p.run()
 	t.Cleanup(func() {
 		p.Kill()

@@ -92,7 +92,7 @@ func (s start) run(t *testing.T) startedStore {
 	if s.command != "s3" {
 		args = append(args, "-s3", "-s3.port="+portOf(store.gateway))
 	}
-	startIn(t, dir, append([]string{"env"}, store.env...), args...)
+	startIn(t, dir, Place{Wrap: append([]string{"env"}, store.env...)}, args...)
 	WaitFor(t, "the gateway is ready", func() error { return Do("GET", "http://"+store.gateway+"/readyz", "").Want(200) })
 	return store
 }
