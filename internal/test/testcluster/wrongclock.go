@@ -43,19 +43,26 @@ import (
 	"syscall"
 )
 
-var shiftSeconds, shiftReadAt atomic.Int64
+var shiftSeconds atomic.Int64
 
-func wallShift(mono int64) int64 {
-	if mono-shiftReadAt.Load() > int64(10*Millisecond) {
-		name, _ := syscall.Getenv("CLOCK_FILE")
-		if line, _ := readFile(name); len(line) > 0 {
-			if shift, err := ParseDuration(string(line[:len(line)-1])); err == nil {
-				shiftSeconds.Store(int64(shift / Second))
-			}
+func readShift() {
+	name, _ := syscall.Getenv("CLOCK_FILE")
+	if line, _ := readFile(name); len(line) > 0 {
+		if shift, err := ParseDuration(string(line[:len(line)-1])); err == nil {
+			shiftSeconds.Store(int64(shift / Second))
 		}
-		shiftReadAt.Store(mono)
 	}
-	return shiftSeconds.Load()
+}
+
+// Now can't read the file, because timers call it on the scheduler's stack.
+func init() {
+	readShift()
+	go func() {
+		for {
+			Sleep(20 * Millisecond)
+			readShift()
+		}
+	}()
 }
 `
 
@@ -65,7 +72,7 @@ var buildWrongClock = sync.OnceValues(func() (string, error) {
 
 var buildJumpingClock = sync.OnceValues(func() (string, error) {
 	const reading = "sec, nsec, mono := runtimeNow()"
-	return buildWithSeams("weed-jumping-clock", "time", wallShiftSource, map[string][][2]string{"time.go": {{reading, reading + "; sec += wallShift(mono)"}}})
+	return buildWithSeams("weed-jumping-clock", "time", wallShiftSource, map[string][][2]string{"time.go": {{reading, reading + "; sec += shiftSeconds.Load()"}}})
 })
 
 // buildWithSeams builds weed with one more file in a package, and with replacements in other files of that package.
