@@ -213,3 +213,55 @@ func liveKeys(v *Volume) []blob.Key {
 	slices.Sort(keys)
 	return keys
 }
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// appendBlob appends payload(key, 100) without a writer, and does not publish it.
+func appendBlob(t testing.TB, v *Volume, key blob.Key) {
+	t.Helper()
+	var c Change
+	must(t, v.PreparePut(&c, &Needle{Key: key, Cookie: testCookie, Data: payload(uint64(key), 100)}))
+	must(t, v.Log().Append([]*Change{&c}, nil))
+	must(t, errors.Join(c.Err, v.Log().Sync()))
+}
+
+func commitBlobs(t testing.TB, v *Volume, keys ...blob.Key) {
+	t.Helper()
+	for _, key := range keys {
+		appendBlob(t, v, key)
+		v.Log().Publish(v.Log().End())
+	}
+}
+
+// wantBlobsAfterRestart wants the blobs of commitBlobs in volume 7 of a directory, as a start after a kill finds it.
+func wantBlobsAfterRestart(t testing.TB, disk *vfs.Mem, dir string, keys ...blob.Key) {
+	t.Helper()
+	v, err := Files{FS: disk.Image(vfs.LoseNothing, nil), Dir: dir, ID: 7}.Open(Config{})
+	must(t, err)
+	defer v.Close()
+	for _, key := range keys {
+		wantData(t, v, key, payload(uint64(key), 100))
+	}
+}
+
+func failOn(disk *vfs.Mem, glob string, kind vfs.OpKind, err error) {
+	disk.SetFault(func(op vfs.Op) error {
+		if op.Is(glob, kind) {
+			return err
+		}
+		return nil
+	})
+}
+
+func editMeta(t testing.TB, disk vfs.FS, edit func(*meta)) {
+	t.Helper()
+	m, err := readMeta(disk, testBase+".meta")
+	must(t, err)
+	edit(m)
+	must(t, m.write(disk, testBase+".meta"))
+}

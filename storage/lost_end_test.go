@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"syscall"
 	"testing"
@@ -109,4 +110,13 @@ func TestLogCutToNothingGivesWayToACopy(t *testing.T) {
 	defer closeStore(t, s)
 	mustPut(t, v, 1, []byte("new"))
 	wantData(t, v, 1, []byte("new"))
+}
+
+func TestWholeVolumeIsNotSetAside(t *testing.T) {
+	disk := vfs.NewMem()
+	s, _ := twoDirectories(t, disk)
+	if _, err := s.SetAside(7); !errors.Is(err, ErrNoVolume) {
+		t.Error(err)
+	}
+	wantBlobsAfterRestart(t, disk, testDir, 1, 2)
 }

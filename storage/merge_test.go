@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"strings"
@@ -84,4 +85,27 @@ func TestMerge(t *testing.T) {
 			return
 		}
 	}
+}
+
+func TestUnfinishedExtensionIsCutOnlyAtACleanMarkInTheLog(t *testing.T) {
+	unmarked, _, _ := standardVolume(t)
+	for name, files := range map[string]volumeFiles{"no mark": unmarked, "a mark beyond the end": withLostEnd(t, SyncAlways, 0)} {
+		disk := files.disk(t)
+		editMeta(t, disk, func(m *meta) { m.Extending = true })
+		closeStore(t, openTestStore(t, disk, Config{}))
+		if after := readTestFile(t, disk, testBase+".dat"); !bytes.Equal(after, files.dat) {
+			t.Errorf("%s: the log has %d bytes, and had %d", name, len(after), len(files.dat))
+		}
+	}
+}
+
+func TestRecordsOfAnotherProgramAreNeverTruncated(t *testing.T) {
+	s, v := seaweedCopy(t, vfs.NewMem(), "1@1=one 2@2=two")
+	defer s.Close()
+	commitBlobs(t, v, 3)
+	second, _ := v.OffsetOf(2)
+	if err := v.Log().Truncate(second); !errors.Is(err, ErrCorrupt) {
+		t.Error(err)
+	}
+	wantData(t, v, 2, []byte("two"))
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"maps"
 	"testing"
 
@@ -119,4 +120,16 @@ func TestTornTimestamp(t *testing.T) {
 		clear(f.dat[trailer()-behind:])
 		wantOutcome(t, f, live, outcome{length: first.Offset, keys: map[blob.Key]fate{2: gone, 3: gone}})
 	}
+}
+
+// A power cut leaves unwritten sectors. A flipped bit does not, also if it is in the last batch.
+func TestFlippedBitInTheLastBatchIsNotTorn(t *testing.T) {
+	disk := vfs.NewMem()
+	_, v := twoDirectories(t, disk)
+	batch, begin := []*Change{{}, {}}, v.SizeBytes()
+	for i, c := range batch {
+		must(t, v.PreparePut(c, &Needle{Key: blob.Key(3 + i), Cookie: testCookie, Data: payload(uint64(3+i), 100)}))
+	}
+	must(t, errors.Join(v.Log().Append(batch, nil), v.Log().Sync(), disk.Corrupt(testBase+".dat", begin+50, 2)))
+	wantBlobsAfterRestart(t, disk, testDir, 1, 2, 4)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 
 	"weed/internal/blob"
@@ -37,4 +38,27 @@ func TestCopyReplacesAVolumeThatCannotBeOpened(t *testing.T) {
 	if _, found := s.Volume(7); !found || s.Close() != nil {
 		t.Error("the new copy does not open")
 	}
+}
+
+func TestCopyDoesNotReplaceAVolumeThatMayOpenLater(t *testing.T) {
+	_, files, live := standardVolume(t)
+	disk := files.disk(t)
+	failOn(disk, "7.dat", vfs.OpOpen, syscall.EMFILE)
+	s := openTestStore(t, disk, Config{})
+	disk.SetFault(nil)
+	if _, err := s.CreateCopy(7, "", blob.Placement{}, blob.TTL{}, 0, SuperblockSize); !errors.Is(err, ErrVolumeExists) {
+		t.Errorf("a copy: %v", err)
+	}
+	if _, err := s.Import(7, "", SuperblockSize, writeEmptyVolume); !errors.Is(err, ErrVolumeExists) {
+		t.Errorf("an import: %v", err)
+	}
+	failOn(disk, "7.dat", vfs.OpStat, syscall.EIO)
+	if _, err := s.Create(7, "", blob.Placement{}, blob.TTL{}); !errors.Is(err, syscall.EIO) {
+		t.Errorf("a new volume, while the log can't be looked up: %v", err)
+	}
+	disk.SetFault(nil)
+	closeStore(t, s)
+	s, v := openTestVolume(t, disk, Config{})
+	defer closeStore(t, s)
+	wantAll(t, v, live)
 }

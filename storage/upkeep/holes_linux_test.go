@@ -2,13 +2,16 @@ package upkeep
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"io"
 	"io/fs"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
+	"time"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
@@ -23,6 +26,7 @@ type tightDisk struct {
 	dir        string
 	totalBytes uint64
 	noHoles    bool
+	syncErr    error // of the log
 }
 
 func (d *tightDisk) usedBytes() (used uint64) {
@@ -43,10 +47,20 @@ type refusesHoles struct{ vfs.File }
 
 func (refusesHoles) Punch(int64, int64) error { return syscall.EPERM }
 
+type failsSyncs struct {
+	vfs.File
+	vfs.Puncher
+	err error
+}
+
+func (f failsSyncs) Sync() error { return f.err }
+
 func (d *tightDisk) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
 	f, err := d.FS.OpenFile(name, flag, perm)
 	if err == nil && d.noHoles {
 		f = refusesHoles{f}
+	} else if err == nil && d.syncErr != nil && strings.HasSuffix(name, ".dat") {
+		f = failsSyncs{f, f.(vfs.Puncher), d.syncErr}
 	}
 	return f, err
 }
@@ -166,4 +180,104 @@ func TestNoHolesInVain(t *testing.T) {
 		}
 		wantSound(t, v, c.deleted)
 	}
+}
+
+// A copy that follows a compaction needs all blobs that were alive at its floor, or it would get other bytes than the primary.
+func TestHolesSpareWhatWasDeletedAboveTheFloor(t *testing.T) {
+	_, v := filledDisk(t, false)
+	deleteUpTo(t, v, 14)
+	planned, err := Alone(v).Survey(CompactOptions{})
+	must(t, err)
+	(&copyOnDisk{Volume: v, t: t}).put(15, nil)
+	_, err = Alone(v).Compact(CompactOptions{Follow: &planned})
+	must(t, err)
+	wantSound(t, v, 15)
+}
+
+func TestHolesSpareWhatTheIndexServes(t *testing.T) {
+	_, v := filledDisk(t, false)
+	served := v.Log().Snapshot().Index
+	first, _ := served.Get(1)
+	deleteUpTo(t, v, 14)
+	served.Put(1, first) // now the index in memory and the index file disagree
+	if _, err := Alone(v).Compact(CompactOptions{Pace: func(int) error { return io.ErrClosedPipe }}); !errors.Is(err, io.ErrClosedPipe) {
+		t.Fatal(err)
+	}
+	(&copyOnDisk{Volume: v, t: t}).want(1, largeData(1))
+}
+
+// With the header of a longer record, the hole would reach into the next blob.
+func TestHolesFollowNoDamagedHeader(t *testing.T) {
+	_, v := filledDisk(t, false)
+	at, _ := v.OffsetOf(14)
+	next, _ := v.OffsetOf(15)
+	deleteUpTo(t, v, 14)
+	sizes := make([]byte, 8) // of the record, and of its data
+	_, err := v.ReadFile(at+12, sizes)
+	must(t, err)
+	binary.BigEndian.PutUint64(sizes, binary.BigEndian.Uint64(sizes)+uint64(next-at)*(1<<32+1))
+	must(t, v.Log().Patch(v.Log().Snapshot(), sizes, at+12))
+	_, err = Alone(v).Compact(CompactOptions{})
+	must(t, err)
+	wantSound(t, v, 14)
+}
+
+func TestNoHolesForDeletesThatMayNotLast(t *testing.T) {
+	d, v := filledDisk(t, false)
+	end := v.SizeBytes()
+	deleteUpTo(t, v, 14)
+	outdated := v.Log().Snapshot()
+	must(t, v.Log().Truncate(end))
+	if err := v.Log().Hollow(outdated, end); !errors.Is(err, storage.ErrCompacted) {
+		t.Errorf("after the deletes were truncated: %v", err)
+	}
+	wantSound(t, v, 0)
+
+	must(t, v.Close())
+	d.syncErr = syscall.EIO
+	v = d.open(t)
+	for key := range blob.Key(14) { // as with -fsync=never
+		var change storage.Change
+		v.PrepareDelete(&change, key+1, cookie)
+		must(t, v.Log().Append([]*storage.Change{&change}, nil))
+		v.Log().Publish(change.End())
+	}
+	d.wantNoCompaction(t, v)
+}
+
+// wantNoCompaction wants a compaction to fail, and to leave the log as it is.
+func (d *tightDisk) wantNoCompaction(t *testing.T, v *storage.Volume) {
+	t.Helper()
+	before, err := os.ReadFile(d.dir + "/7.dat")
+	must(t, err)
+	_, err = Alone(v).Compact(CompactOptions{})
+	if after, _ := os.ReadFile(d.dir + "/7.dat"); err == nil || !bytes.Equal(before, after) {
+		t.Errorf("the log has changed: %v", err)
+	}
+}
+
+// The log may be a hard link to the file that takeover -undo brings back.
+func TestNoHolesInTheLogOfAnotherProgram(t *testing.T) {
+	d, v := filledDisk(t, false)
+	deleteUpTo(t, v, 14)
+	must(t, errors.Join(v.Close(), os.Remove(d.dir+"/7.meta")))
+	d.wantNoCompaction(t, d.open(t))
+}
+
+func TestNoHolesForACompactionThatAFutureTimeStops(t *testing.T) {
+	d, v := filledDisk(t, false)
+	full := d.totalBytes
+	d.totalBytes = 1 << 30
+	putBrief := sync.OnceValue(func() error {
+		var change storage.Change
+		must(t, v.PreparePut(&change, &storage.Needle{Key: 21, Cookie: cookie, Data: []byte("x"), TTL: blob.TTL{Count: 1, Unit: blob.TTLYear}}))
+		must(t, v.Log().Append([]*storage.Change{&change}, nil))
+		v.Log().Publish(change.End())
+		return change.Err
+	})
+	_, err := Alone(v).Compact(CompactOptions{AsOf: time.Now().AddDate(10, 0, 0), Pace: func(int) error { return putBrief() }})
+	must(t, err)
+	deleteUpTo(t, v, 14)
+	d.totalBytes = full
+	d.wantNoCompaction(t, v)
 }
