@@ -1,6 +1,8 @@
 package replication
 
-import "testing"
+import (
+	"testing"
+)
 
 // A server whose disk gets full while it takes up its place in an epoch says so, for the epoch waits for it: nobody
 // else would ever leave it out, as it is there and keeps its promises.
@@ -74,5 +76,31 @@ func TestSoleMemberThatWasOutside(t *testing.T) {
 				t.Fatalf("%+v", s)
 			}
 		})
+	}
+}
+
+func TestRepeatedAlignmentTruncatesNothing(t *testing.T) {
+	const life = 1 << 20
+	two := Config{Epoch: 3, Primary: "a", Members: []Server{"a", "b"}, Copies: 2}
+	g := NewGroup(7, "b", NewLeases(life, Times{Lease: simLease}, 0), Durable{Config: two, Complete: 3}, Origin{}, 1000, false, 0)
+	align := Message{Kind: MsgAlign, Offset: 800, History: History{{Epoch: 3, Start: 800}}}
+	for _, m := range []Message{{Kind: MsgSync}, align, {Kind: MsgAppend, Offset: 800, Bytes: make([]byte, 80)}, align} {
+		m.Epoch, m.Round, m.Life = 3, 1, life
+		g.Receive("a", m, 0)
+	}
+	if length := g.Status().Length; length != 880 {
+		t.Errorf("the log has %d bytes, want 880", length)
+	}
+}
+
+// The former primary may have acknowledged all that the log has, although this server has not yet learned that it is committed.
+func TestNewPrimaryKeepsTheWritesOfItsPredecessor(t *testing.T) {
+	three := Config{Epoch: 3, Primary: "a", Members: []Server{"a", "b", "c"}, Copies: 3}
+	kept := Durable{Config: three, Complete: 3, History: History{{Epoch: 3, Start: LogStart}}}
+	g := NewGroup(7, "b", NewLeases(1<<20, Times{Lease: simLease}, 0), kept, Origin{}, 1000, false, 0)
+	g.Configured(Config{Epoch: 4, Primary: "b", Members: []Server{"b", "c"}, Copies: 3}, 0)
+	g.Configured(Config{Epoch: 5, Primary: "b", Members: []Server{"b"}, Copies: 3}, 0)
+	if length := g.Status().Length; length != 1000 {
+		t.Errorf("the log has %d bytes, want 1000", length)
 	}
 }

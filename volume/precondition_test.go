@@ -2,6 +2,8 @@ package volume
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"strconv"
 	"strings"
@@ -10,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 )
 
@@ -161,4 +164,30 @@ func TestNothingIsModifiedInTheFuture(t *testing.T) {
 	}
 	n.put(fid+"?ts=4102444800", "next century")
 	check()
+}
+
+// A client that has given up may have stored a newer blob since.
+func TestDeleteOfAClientThatHasLeftIsDropped(t *testing.T) {
+	disk, left := vfs.NewMem(), make(chan struct{})
+	n := start(t, onDisk(disk))
+	conn, err := net.Dial("tcp", n.addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	disk.SetFault(func(op vfs.Op) error {
+		if op.Is("3.dat", vfs.OpWrite) {
+			<-left
+		}
+		return nil
+	})
+	// The put holds the delete up until the client has left.
+	fmt.Fprintf(conn, "PUT %s HTTP/1.1\r\nHost: a\r\nContent-Length: 5\r\n\r\nnewerDELETE %[1]s HTTP/1.1\r\nHost: a\r\n%s: 1\r\n\r\n", fid, wire.HeaderWhileConnected)
+	err = conn.(*net.TCPConn).CloseWrite()
+	n.get("/healthz") // a round trip, so that the end of the connection has arrived
+	close(left)
+	if _, readErr := io.ReadAll(conn); err != nil || readErr != nil {
+		t.Fatal(err, readErr)
+	}
+	n.get(fid).want(200).is("newer")
 }

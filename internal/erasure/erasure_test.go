@@ -371,3 +371,23 @@ func FuzzHeader(f *testing.F) {
 		}
 	})
 }
+
+// Both builds would write the same unfinished file.
+func TestShardIsBuiltOnceAtATime(t *testing.T) {
+	c := encoded(t, Scheme{Data: 2, Parity: 1}, 800, 800)
+	must(t, c.shelf.Build("/", c.Code, 0, func(p []byte, offset int64) error {
+		if c.shelf.Build("/", c.Code, 0, c.source(0), nil) == nil {
+			t.Error("a second build has run")
+		}
+		return c.source(0)(p, offset)
+	}, nil))
+	must(t, c.wantRange(8, 1608))
+}
+
+func TestStartRemovesOnlyUnfinishedShards(t *testing.T) {
+	disk := vfs.NewMem()
+	must(t, vfs.Replace(disk, "/7.dat"+unfinished, 0o600, []byte("blobs")))
+	openShelf(t, disk)
+	_, err := disk.Stat("/7.dat" + unfinished)
+	must(t, err)
+}
