@@ -1,9 +1,11 @@
 package filer
 
 import (
+	"context"
 	"errors"
 	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -131,4 +133,32 @@ func TestConvertGoesOn(t *testing.T) {
 		t.Errorf("d/b is %q", got.body)
 	}
 	x.settled(2)
+}
+
+// badListing answers the first listing of a directory with an error, or else with nothing.
+type badListing struct {
+	store.Store
+	dir    store.Path
+	err    error
+	struck atomic.Bool
+}
+
+func (s *badListing) List(ctx context.Context, dir store.Path, opts store.ListOptions) ([]store.Record, error) {
+	if dir == s.dir && !s.struck.Swap(true) {
+		return nil, s.err
+	}
+	return s.Store.List(ctx, dir, opts)
+}
+
+// A conversion ends with the removal of its directory.
+func TestConvertLosesNoFileThatAPassHasMissed(t *testing.T) {
+	for _, failure := range []error{nil, store.ErrUnavailable} {
+		x, _, as := withBucketIn(t, &faulty{Store: &badListing{Store: memory.New(store.Options{FIDs: FIDs}), dir: "/buckets/old/d", err: failure}})
+		x.want(201, "PUT", "/buckets/old/a", "seen")
+		x.want(201, "PUT", "/buckets/old/d/b", "missed")
+		if got := as(200, "POST", "/.weed/convert?bucket=old", ""); strings.Contains(got.body, `"done":true`) != (failure == nil) {
+			t.Errorf("with the error %v: %s", failure, got.body)
+		}
+		x.wantContent("/buckets/old/d/b", "missed")
+	}
 }

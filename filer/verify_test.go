@@ -14,7 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"weed/filer/codec"
 	"weed/filer/internal/fakecluster"
+	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -462,5 +464,63 @@ func TestVerifyMissing(t *testing.T) {
 	x.want(202, "DELETE", "/lost+found?recursive=true", "")
 	if r, _ = x.verify("graceSeconds=0"); !r.Clean() || r.Aside != 0 || r.Files != 2 {
 		t.Errorf("%+v", r)
+	}
+}
+
+func TestVerifyDeletesOnlyProvenLeaks(t *testing.T) {
+	leak := blob.FileID{Volume: 1, Key: 0xff00, Cookie: 1}
+	change := func(edit func(*fakecluster.Stored)) func(*fixture) error {
+		return func(x *fixture) error {
+			x.cluster.Each(func(v *fakecluster.VolumeServer) {
+				if b, ok := v.Blobs[leak]; ok {
+					edit(&b)
+					v.Blobs[leak] = b
+				}
+			})
+			return nil
+		}
+	}
+	for name, c := range map[string]struct {
+		onlyLooks bool
+		walk      int32 // of the tree, at whose start do runs; 0 is before the run
+		do        func(*fixture) error
+	}{
+		"without fix":       {onlyLooks: true, walk: -1},
+		"of another store":  {do: change(func(b *fakecluster.Stored) { b.Pairs = nil })},
+		"of unknown age":    {do: change(func(b *fakecluster.Stored) { b.At = time.Unix(0, 0) })},
+		"damaged meanwhile": {walk: 2, do: change(func(b *fakecluster.Stored) { b.Damage = "a wrong checksum" })},
+		"in a new object": {walk: 2, do: func(x *fixture) error {
+			b, err := x.filer.Buckets()
+			if err != nil {
+				return err
+			}
+			return b.Import(x.t.Context(), "b", objects.Object{Key: "k", Size: 4}, []codec.Chunk{{FID: leak, Size: 4}})
+		}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			x, _, _ := withBucket(t)
+			x.plant(leak.String(), time.Now().Add(-time.Hour))
+			reach := func(walk int32) {
+				if walk != c.walk {
+					return
+				}
+				if err := c.do(x); err != nil {
+					t.Error(err)
+				}
+			}
+			var walks atomic.Int32
+			x.store.mu.Lock()
+			x.store.onList = func(dir store.Path, _ store.ListOptions) {
+				if dir == "/" {
+					reach(walks.Add(1))
+				}
+			}
+			x.store.mu.Unlock()
+			reach(0)
+			if r, _ := x.verify(fmt.Sprint("graceSeconds=60&fix=", !c.onlyLooks)); r.Queued+r.Failures > 0 || x.cluster.Blobs()[leak] == nil {
+				t.Errorf("%+v", r)
+			}
+		})
 	}
 }

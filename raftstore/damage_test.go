@@ -2,6 +2,7 @@ package raftstore
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -253,4 +255,60 @@ func TestBackToAReleaseWithoutChecksums(t *testing.T) {
 			t.Errorf("the old entry has got no checksum: %v", err)
 		}
 	})
+}
+
+func TestFilesInUseAreNotSetAside(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		ns.agree(t, []string{"precious"})
+		n := ns[0]
+		n.stop()
+		other, err := openBolt(filepath.Join(n.dir, logName), false)
+		must(t, err)
+		defer other.Close()
+		err = n.open()
+		if aside, _ := filepath.Glob(filepath.Join(n.dir, asidePattern)); err == nil || len(aside) > 0 {
+			t.Errorf("set aside: %q, %v", aside, err)
+		}
+	})
+}
+
+// The log may have been truncated up to the damaged snapshot, so that no gap would show what is missing.
+func TestFilesAreNotRewrittenFromAnOlderSnapshot(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 1, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		newest := filepath.Join(ns[0].dir, snapshotsName, "9-900-1")
+		must(t, errors.Join(os.MkdirAll(newest, 0o700), os.WriteFile(filepath.Join(newest, metaName), []byte("damaged"), 0o600)))
+		if err := ns[0].salvage.rewrite(t.Context()); err == nil {
+			t.Error("the files were rewritten")
+		}
+		_, err := os.Stat(newest)
+		must(t, err)
+	})
+}
+
+func TestDamagedFilesStayUntilTheMasterHasJoinedAndCaughtUp(t *testing.T) {
+	t.Parallel()
+	for _, joined := range []bool{false, true} {
+		inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+			n := ns[0].start()
+			if joined {
+				ns[1:].start()
+				await(t, "the master has joined", n.joiner.settled)
+			}
+			synctest.Wait()
+			n.attendance.caughtUp.Store(!joined)
+			ended, cancel := context.WithCancel(t.Context())
+			cancel()
+			aside := t.TempDir()
+			(&salvage{part: n.salvage.part, aside: []string{aside}}).removeAside(ended)
+			if _, err := os.Stat(aside); err != nil {
+				t.Errorf("joined: %t; %v", joined, err)
+			}
+		})
+	}
 }

@@ -2,6 +2,7 @@ package chunks
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"slices"
 	"testing"
@@ -9,11 +10,13 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/filer/codec"
 	"weed/filer/internal/buffers"
 	"weed/filer/internal/fakecluster"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
 	"weed/internal/blob"
+	"weed/internal/meta/kv/raw"
 )
 
 // confirming is a store that remembers which deletions were confirmed together.
@@ -124,5 +127,59 @@ func TestMassDeletionsAreGathered(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// holder stands for the backups and the other filers that use a store.
+type holder struct {
+	store.SharedReads
+	heldFrom         string
+	reading          []string
+	heldErr, readErr error
+}
+
+func (h holder) Raw(context.Context, raw.Request) (raw.Response, error) {
+	return raw.Response{Held: h.heldFrom}, h.heldErr
+}
+
+func (h holder) BeingRead(context.Context, []string) ([]string, error) { return h.reading, h.readErr }
+
+func TestChunkStaysWhileAnybodyMayNeedIt(t *testing.T) {
+	c := fakecluster.New(t, 1)
+	masters, err := client.New(client.Config{Masters: []string{fakecluster.Host(c.Master)}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer masters.Close()
+	id, rows := blob.FileID{Volume: 1, Key: 1, Cookie: 1}, memory.New(store.Options{})
+	c.Each(func(v *fakecluster.VolumeServer) { v.Blobs[id] = fakecluster.Stored{Data: []byte("x")} })
+	if err := rows.AddDrops(t.Context(), []string{id.String()}); err != nil {
+		t.Fatal(err)
+	}
+	s := New(Config{Store: rows, Client: masters, Buffers: buffers.New(1 << 20), Log: slog.New(slog.DiscardHandler)})
+	pass := func(who string, h holder, left int) {
+		t.Helper()
+		s.can.Raw, s.can.Reads = h, h
+		if _, err := s.drops.pass(t.Context()); len(c.Blobs()) != left {
+			t.Fatalf("%s: %d chunks are left: %v", who, len(c.Blobs()), err)
+		}
+	}
+	pass("a backup", holder{heldFrom: "0"}, 1)
+	pass("perhaps a backup", holder{heldErr: store.ErrUnavailable}, 1)
+	pass("another filer", holder{reading: []string{id.String()}}, 1)
+	pass("perhaps another filer", holder{readErr: store.ErrUnavailable}, 1)
+	reading := s.Hold([]codec.Chunk{{FID: id, Size: 1}})
+	pass("this filer", holder{}, 1)
+	reading.Release()
+	pass("nobody", holder{}, 0)
+}
+
+// An upload may begin before a filer that is alone has released the reservations of its last run.
+func TestOwnReservationsAreNotReleasedAtTheStart(t *testing.T) {
+	d, rows := withDrops(t, 0)
+	c := d.owner.claims
+	err := errors.Join(rows.AddClaim(t.Context(), store.Claim{ID: "new", Owner: c.owner, FID: "1,0100000001", Count: 1}), c.clean(t.Context(), true))
+	if doomed, _ := rows.Drops(t.Context(), "", 1); len(doomed) > 0 || err != nil {
+		t.Errorf("%v is about to be deleted: %v", doomed, err)
 	}
 }

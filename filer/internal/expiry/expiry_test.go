@@ -3,6 +3,7 @@ package expiry
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -176,5 +177,37 @@ func TestPausedStoreRemovesNothing(t *testing.T) {
 	x.must(err)
 	if x.round(w, 0); bytes.Count(log.Bytes(), []byte("reason=restored")) != 1 || !bytes.Contains(log.Bytes(), []byte("resumed")) {
 		t.Errorf("the log has %s", &log)
+	}
+}
+
+// pausing is a store whose switch is off at the first look, and then has a reason or an error.
+type pausing struct {
+	store.Store
+	reason string
+	err    error
+	looks  int
+}
+
+func (p *pausing) Setting(ctx context.Context, name string) ([]byte, store.Version, error) {
+	if name == paused.Setting {
+		if p.looks++; p.looks > 1 {
+			return []byte(p.reason), 0, p.err
+		}
+	}
+	return p.Store.Setting(ctx, name)
+}
+
+func TestRoundStopsWhenTheStoreMayBePaused(t *testing.T) {
+	for _, p := range []*pausing{{reason: "restored"}, {err: store.ErrUnavailable}} {
+		x := begin(t, objects.Bucket{}, lifecycle.Rule{Enabled: true, Days: 1})
+		_, err := x.buckets.Put(t.Context(), "b", &objects.Object{Key: "k"}, http.NoBody, 0, objects.PutOptions{})
+		x.must(err)
+		w := x.worker("one")
+		p.Store, w.Store, x.ahead = x.store, p, 3*lifecycle.Day
+		if _, err := w.Round(t.Context()); !errors.Is(err, p.err) {
+			t.Error(err)
+		}
+		_, err = x.buckets.Head(t.Context(), "b", "k")
+		x.must(err)
 	}
 }

@@ -49,11 +49,12 @@ type VolumeServer struct {
 
 // Stored is a blob as a VolumeServer keeps it.
 type Stored struct {
-	Data  []byte
-	Pairs http.Header
-	At    time.Time
-	TTL   string
-	Lost  bool // too few shards can be read
+	Data   []byte
+	Pairs  http.Header
+	At     time.Time
+	TTL    string
+	Lost   bool   // too few shards can be read
+	Damage string // what listings report
 }
 
 // New starts a cluster that ends with the test.
@@ -130,7 +131,7 @@ func (v *VolumeServer) needles(id blob.VolumeID) (list []wire.LiveNeedle) {
 	for fid, b := range v.Blobs {
 		if fid.Volume == id {
 			list = append(list, wire.LiveNeedle{Key: uint64(fid.Key), Cookie: uint32(fid.Cookie), Offset: int64(fid.Key) * 8, Size: int64(len(b.Data)),
-				Pair: b.Pairs.Get("Seaweed-Filer"), AppendedAt: b.At.UnixNano()})
+				Pair: b.Pairs.Get("Seaweed-Filer"), AppendedAt: b.At.UnixNano(), Damage: b.Damage})
 		}
 	}
 	slices.SortFunc(list, func(a, b wire.LiveNeedle) int { return cmp.Compare(a.Key, b.Key) })

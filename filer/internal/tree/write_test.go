@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -101,5 +102,18 @@ func TestATimeToLiveNeedsTheTrustedTime(t *testing.T) {
 		if err := files.Date(ended, &Write{TTL: ttl}); !errors.Is(err, want) {
 			t.Errorf("ttl %q: %v", ttl, err)
 		}
+	}
+}
+
+func TestWriteAtOffsetZeroKeepsPartsThatArrivedMeanwhile(t *testing.T) {
+	began := time.Unix(1000, 0)
+	chunk := func(key blob.Key, at time.Time) codec.Chunk {
+		return codec.Chunk{FID: blob.FileID{Volume: 1, Key: key, Cookie: 1}, Size: 4, Mtime: at.UnixNano()}
+	}
+	older, concurrent := chunk(1, began.Add(-time.Hour)), chunk(2, began.Add(time.Second))
+	q, old := &Write{Kind: Overlays, Started: began}, &Entry{Chunks: []codec.Chunk{older, concurrent}}
+	e, effects, err := q.Compose(Moment{Stamp: began, Cutoff: began}, "", &chunks.Pending{Chunks: []codec.Chunk{chunk(3, began)}}, old)
+	if err != nil || e.Size() != 8 || !slices.Equal(effects.Drops, []string{older.FID.String()}) {
+		t.Errorf("the file is %+v, and %q are deleted: %v", e, effects.Drops, err)
 	}
 }

@@ -364,3 +364,24 @@ func TestAllMembersGetNewAddresses(t *testing.T) {
 		}
 	}
 }
+
+func TestDamagedMemberKeepsItsFilesWhileAnotherIsMissing(t *testing.T) {
+	members := startMembers(t, 3)
+	putFiles(t, members[0].client(), 0, 4)
+	awaitWhole(t, members)
+	_, others := leaderOf(t, members)
+	m := others[0]
+	if err := errors.Join(others[1].stop(), m.replica().machine.Sync()); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "the member is missed", func() error { return is(!m.replica().othersAreWell()) })
+	flipText(t, filepath.Join(m.cfg.Dir, boltkv.FileName), fileValue(2))
+	_ = m.replica().machine.files.Load().Check(t.Context()) // it notes the damage
+	hasStartedOver := func() bool { return m.running.Load().repairs.Load() > 0 }
+	await(t, "the member has decided", func() error {
+		return is(hasStartedOver() || strings.Contains(m.logged(), "when all other members are up"))
+	})
+	if hasStartedOver() || !m.replica().votes() {
+		t.Error("the member has given up its files or its vote")
+	}
+}

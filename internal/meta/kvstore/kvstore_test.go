@@ -127,3 +127,48 @@ func TestRepair(t *testing.T) {
 		t.Errorf("a second repair: %q", notes)
 	}
 }
+
+// These rules are the model that package storetest compares other stores with, so that suite can't notice when one of them is missing.
+func TestOutdatedChangesRemoveNothing(t *testing.T) {
+	ctx, none := t.Context(), store.Effects{}
+	s, b := counting(memkv.New())
+	replaced := func(path store.Path, dir bool) store.Version {
+		old := must(s.Put(ctx, path, 0, store.Record{Dir: dir}, none))
+		must(s.Put(ctx, path, old, store.Record{Dir: dir, Value: []byte("newer")}, none))
+		return old
+	}
+	file, dir, settings := replaced("/file", false), replaced("/dir", true), must(b.PutBucket(ctx, "b", 0, nil))
+	must(b.PutBucket(ctx, "b", settings, nil))
+	wantConflict := func(what string, err error) {
+		t.Helper()
+		if !errors.Is(err, store.ErrConflict) {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	wantConflict("a file", s.Remove(ctx, "/file", file, none))
+	wantConflict("a tree", s.RemoveTree(ctx, "/dir", dir))
+	wantConflict("a bucket", b.RemoveBucket(ctx, "b", settings))
+	_, err := s.Rename(ctx, "/file", file, "/moved", 0, []byte("older"), none)
+	wantConflict("a rename", err)
+	for _, path := range []store.Path{"/file", "/dir"} {
+		if got, err := s.Find(ctx, path); string(got.Value) != "newer" {
+			t.Errorf("%s: %q, %v", path, got.Value, err)
+		}
+	}
+
+	edit := func(e store.Edit) store.Version {
+		return must(b.Change(ctx, "b", store.Change{Edits: []store.Edit{e}}))
+	}
+	edit(store.Edit{Set: store.History, Name: store.Name{Key: "k", ID: "1"}})
+	_, err = b.Change(ctx, "b", store.Change{Absent: []string{"k"}})
+	wantConflict("a first version of a key with a history", err)
+
+	mark := store.Edit{Set: store.Marks, Name: store.Name{Key: "k"}, Do: store.Mark, Head: make([]byte, store.MarkBytes)}
+	sent := edit(mark)
+	edit(mark)
+	mark.Do, mark.Was = store.Unmark, sent
+	edit(mark)
+	if _, err := b.Row(ctx, "b", mark.Set, mark.Name); err != nil {
+		t.Errorf("the mark of a change that was not sent: %v", err)
+	}
+}

@@ -151,3 +151,35 @@ func TestSalvageWithADamagedName(t *testing.T) {
 		}
 	}
 }
+
+func TestMigrationResumesOnlyAnIntactCopyOfItsOwn(t *testing.T) {
+	for _, damaged := range []bool{false, true} {
+		s := mustOpenImage(t, sample(t, false))
+		h, err := s.db.header()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if damaged {
+			flipKey(t, s, 21)
+		} else {
+			h.salt++
+		}
+		f, err := openPart(filepath.Join(mustClose(t, s), FileName), usual, header{Point: h.Point, salt: h.salt})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := f.header(); errors.Join(err, f.Close()) != nil || got.tables == h.tables {
+			t.Errorf("damaged: %t; the copy keeps its rows: %v", damaged, err)
+		}
+	}
+}
+
+// The old format has no checksums, so the damage would never be found again.
+func TestDamagedFileIsNotDowngraded(t *testing.T) {
+	s := small(t, t.TempDir(), config{})
+	outdate(t, s.Engine)
+	dir := mustClose(t, s)
+	if err := Downgrade(t.Context(), dir, func(kv.Write) (bool, error) { return false, nil }); !errors.Is(err, store.ErrDamaged) || !open(t, dir).HasChecksums() {
+		t.Errorf("the file was replaced: %v", err)
+	}
+}

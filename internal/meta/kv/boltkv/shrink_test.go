@@ -312,3 +312,39 @@ func TestSwapWaitsForARunningFlush(t *testing.T) {
 		wantRows(t, e, want, "after the swap")
 	})
 }
+
+// A new file would look sound, and nobody would fetch or restore the store.
+func TestShrinkDoesNotReplaceADamagedFile(t *testing.T) {
+	e := small(t, t.TempDir(), config{}).Engine
+	setRows(t, e, 0, 1, "a")
+	mustDrain(t, e)
+	old := e.file()
+	old.damage.Store(new(store.ErrDamaged))
+	if err := (&shrinker{Engine: e}).shrink(); !errors.Is(err, store.ErrDamaged) || e.file() != old {
+		t.Errorf("the file was replaced: %v", err)
+	}
+}
+
+func TestShrinkerReusesNoLogWhoseFlushHasFailed(t *testing.T) {
+	var fails atomic.Bool
+	e := emptied(t, t.TempDir(), config{fault: func(*generation) error {
+		if fails.Load() {
+			return syscall.EIO
+		}
+		return nil
+	}})
+	setRows(t, e, 0, 1, "b")
+	fails.Store(true)
+	_ = e.do(func() error {
+		e.freeze()
+		return e.thaw(<-e.flushed)
+	})
+	setRows(t, e, 10, 3000, "")
+	want, _ := contentOf(t, e)
+	err := e.do(func() error {
+		_, err := (&shrinker{Engine: e}).lookAtFilling()
+		return err
+	})
+	fails.Store(false)
+	wantRows(t, e, want, fmt.Sprint("after the look, with the error ", err))
+}
