@@ -91,3 +91,20 @@ func TestFetchAnotherLog(t *testing.T) {
 	must(t, err)
 	m.wantServed(t, dir, false)
 }
+
+func TestFinishDeletesShardsOnlyWithConsentAndALog(t *testing.T) {
+	dir, m := t.TempDir(), tenBlobs()
+	for i, shard := range m.encode(t, dir) {
+		write(t, dir, fmt.Sprintf(".ec%02d", i), shard)
+	}
+	_, err := take(t, Config{}, dir)
+	must(t, err)
+	cfg := Config{Dirs: []string{dir}, Out: io.Discard}
+	must(t, Finish(t.Context(), cfg))
+	must(t, errors.Join(os.Remove(filepath.Join(dir, "7.dat")), os.Remove(filepath.Join(dir, "7.idx"))))
+	cfg.Yes = true
+	if err := Finish(t.Context(), cfg); !errors.Is(err, ErrIncomplete) {
+		t.Errorf("without a log: %v", err)
+	}
+	m.wantServed(t, dir, true)
+}

@@ -270,3 +270,13 @@ func TestStuckCallHoldsUpOnlyItsOwnDisk(t *testing.T) {
 		t.Error("the new disk counts as hung")
 	}
 }
+
+func TestReplaceGivesNoDiskUpForABareMountPoint(t *testing.T) {
+	s, paths := machine(t)
+	id := s.At(3)
+	must(t, errors.Join(os.Rename(paths[3], paths[3]+".away"), os.Mkdir(paths[3], 0o700)))
+	s.disk(id).Mount = paths[3]
+	if err := s.Replace(t.Context(), 3, false); !isAbsence(err) || s.disk(id) == nil {
+		t.Errorf("%v, and the disks are %+v", err, s.Disks)
+	}
+}

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"weed/client"
 	"weed/internal/meta/kv/raw"
@@ -128,5 +130,32 @@ func TestCopyOnAnOlderServerIsNotLost(t *testing.T) {
 	c, _ := clusterWithCopy(t, 800, -1)
 	if found, err := (restoredCopies{c}).probe(t.Context(), &repo.Volume{ID: 1, Log: repo.Chain{Bytes: 800}}, ""); found == lost || err != nil {
 		t.Errorf("the condition is %d, %v", found, err)
+	}
+}
+
+// A restore may delete the copies of a volume that it takes for its own.
+func TestRestoreTakesNoOtherVolumeForItsOwn(t *testing.T) {
+	c, _ := clusterWithCopy(t, 800, 800)
+	for name, change := range map[string]func(*repo.Point){
+		"the cluster that was saved": func(p *repo.Point) { p.Masters.Cluster = "new" },
+		"no restore has begun":       func(p *repo.Point) { p.Masters.LastVolumeID = 2 },
+		"another collection":         func(p *repo.Point) { p.Volumes[0].Collection = "photos" },
+	} {
+		source := Source{Point: &repo.Point{Masters: wire.Records{Cluster: "old", LastVolumeID: 1}, Volumes: []repo.Volume{{ID: 1, Log: repo.Chain{Bytes: 800}}}}}
+		change(source.Point)
+		if present, _, err := source.findVolumes(t.Context(), c); err == nil || !strings.Contains(err.Error(), notEmptyAdvice) {
+			t.Errorf("%s: %d volumes are present, %v", name, len(present), err)
+		}
+	}
+}
+
+func TestRestoreDiscardsNoCopyThatIsCodedOrBrieflyMissing(t *testing.T) {
+	c, deletions := clusterWithCopy(t, 800, 800)
+	f, saved := &filler{copies: restoredCopies{c}}, &repo.Volume{ID: 1, Log: repo.Chain{Bytes: 800}}
+	coded := &flight{Volume: saved, lostAt: time.Now().Add(-lostAfter), status: client.ErasureVolume{Shards: []client.ErasureShard{{}}}}
+	for _, one := range []*flight{{Volume: saved}, coded} {
+		if check(t, f.noteLost(t.Context(), one)); deletions.Load() > 0 {
+			t.Fatalf("the copy of %+v is deleted", one)
+		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/store"
 	"weed/filer/store/bolt"
+	"weed/internal/meta/capability"
 	"weed/internal/meta/fence"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/boltkv"
@@ -277,5 +278,35 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	}
 	if err := mt.Migration(t, paused.from, nil).Abort(migrate.NewContext(ctx)); err != nil || phase(t, paused.from) != fence.None {
 		t.Errorf("an abort without the target: %v", err)
+	}
+}
+
+// raced is a target that a filer writes to just before the migration fences it.
+type raced struct {
+	*kvstore.Store
+	write func()
+}
+
+func (r raced) SetFence(ctx context.Context, was, next fence.Fence) error {
+	r.write()
+	return r.Store.SetFence(ctx, was, next)
+}
+
+// A migration removes from its target all that the source lacks.
+func TestTargetThatIsNotEmptyKeepsItsContent(t *testing.T) {
+	ctx := t.Context()
+	for want, write := range map[string]func(*kvstore.Store){
+		`the setting "mine"`: func(s *kvstore.Store) { mt.Must(s.SetSetting(ctx, "mine", 0, []byte("x"))) },
+		"the event target mine": func(s *kvstore.Store) {
+			mt.Must(0, capability.OfBuckets(mt.Must(s.Buckets())).Queues.PutQueue(ctx, "mine", 0, store.QueueConfig{}))
+		},
+	} {
+		p := newPair(t)
+		// The second run finds the content still there, and does not interrupt the target's filers with a fence.
+		for _, atFence := range []func(){sync.OnceFunc(func() { write(p.to) }), func() { t.Error("a store in use is fenced") }} {
+			if err := mt.Migration(t, p.from, raced{p.to, atFence}).Run(migrate.NewContext(ctx)); err == nil || !strings.Contains(err.Error(), want) {
+				t.Errorf("got %v, want %q", err, want)
+			}
+		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -304,4 +305,46 @@ func TestRunsAtOnce(t *testing.T) {
 		})
 	}
 	all.Wait()
+}
+
+// unreadableFile is a target that fails to deliver one file.
+type unreadableFile struct {
+	target.Dir
+	name string
+}
+
+func (u unreadableFile) Get(ctx context.Context, name string) ([]byte, error) {
+	if name == u.name {
+		return nil, io.ErrClosedPipe
+	}
+	return u.Dir.Get(ctx, name)
+}
+
+func TestThinningKeepsADraftThatMayBeNeeded(t *testing.T) {
+	const noProcess = 1<<31 - 1
+	for name, c := range map[string]struct {
+		owner      *Owner
+		afterPoint time.Duration
+		unreadable bool
+	}{
+		"the next run continues it":  {afterPoint: time.Minute},
+		"it runs on another machine": {owner: &Owner{Host: "another machine", PID: noProcess}, afterPoint: -time.Minute},
+		"it can't be read":           {afterPoint: -time.Minute, unreadable: true},
+	} {
+		ctx, dir := t.Context(), t.TempDir()
+		r := &Repo{Target: target.Dir(dir)}
+		addPoint(t, r, false)
+		run := must(r.Begin(ctx, cluster, false))
+		run.Draft.Owner = c.owner
+		check(t, errors.Join(grow(ctx, run, true), run.Save(ctx)))
+		written := must(r.Points(ctx))[0].modified.Add(c.afterPoint)
+		check(t, os.Chtimes(filepath.Join(dir, run.last), written, written))
+		if c.unreadable {
+			r = &Repo{Target: unreadableFile{target.Dir(dir), run.last}}
+		}
+		must(r.Thin(ctx, nil, time.Now()))
+		if _, err := r.Segments(ctx, run.Draft.Volumes[0].Log); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
 }

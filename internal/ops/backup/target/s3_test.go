@@ -136,3 +136,20 @@ func TestALockIsNoRefusal(t *testing.T) {
 		}
 	}
 }
+
+// A listing has all keys that begin with the name.
+func TestRemoveSparesLongerNames(t *testing.T) {
+	b := serve(t, stallTime, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet {
+			fmt.Fprint(w, strings.Replace(versions("other:a", "own:b"), "d/f", "d/f2", 1))
+			return
+		}
+		if version := r.URL.Query().Get("versionId"); version != "own" {
+			t.Errorf("%s of the version %q", r.Method, version)
+		}
+		w.WriteHeader(http.StatusNoContent)
+	})
+	if err := b.Remove(t.Context(), "d/f"); err != nil {
+		t.Error(err)
+	}
+}
