@@ -15,6 +15,7 @@ import (
 	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/storage"
+	"weed/storage/idxfile"
 )
 
 var holders = []string{"a", "b", "c"}
@@ -326,5 +327,15 @@ func TestOnlyTheFirstPlanTrustsTheCompaction(t *testing.T) {
 	}
 	if size := c.SizeBytes(); read[0] > size/100 || read[1] < size || !slices.Equal(codes[0].Pieces, codes[1].Pieces) {
 		t.Errorf("two plans have read %v of %d bytes, and give %v and %v", read, size, codes[0].Pieces, codes[1].Pieces)
+	}
+}
+
+// The head of a coded copy takes its keys from the index file, and the log is gone afterwards.
+func TestWrongKeyInTheIndexDoesNotReachTheHead(t *testing.T) {
+	c, code := withShards(t)
+	c = c.restarted(without(".crc"), flip(".idx", 5*idxfile.EntrySize+2, 1))
+	before := c.file(".dat")
+	if err := c.UseShards(code, holders); !errors.Is(err, storage.ErrCorrupt) || !bytes.Equal(c.file(".dat"), before) {
+		t.Errorf("the log was replaced: %v", err)
 	}
 }
