@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -311,4 +312,23 @@ func TestDamagedFilesStayUntilTheMasterHasJoinedAndCaughtUp(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A disk that fails reads looks damaged too.
+func TestFilesAreNotRewrittenOnAFailingDisk(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 1, func(t *testing.T, ns nodes) {
+		ns.start()
+		ns.propose(t, "precious")
+		n := ns[0]
+		n.health.files.Report(syscall.EIO)
+		n.disk.files.bolt.damage.Store(new(ErrDamaged))
+		for range 20 * rewriteBeats {
+			n.health.files.Report(syscall.EIO)
+			<-time.After(n.network.heartbeat / 10)
+		}
+		if _, err := os.Stat(filepath.Join(n.dir, replacedName)); err == nil {
+			t.Error("the log was replaced")
+		}
+	})
 }

@@ -146,14 +146,14 @@ func TestAVacuumThatRanAheadLosesNoLaterBlob(t *testing.T) {
 
 func TestVolumeDoesNotExpireBeforeAWriteOfUnknownTime(t *testing.T) {
 	disk, clock := vfs.NewMem(), newFakeClock()
-	clock.advance(100 * year) // the time of the file is then far in the past
 	s := openTestStore(t, disk, Config{Now: clock.Now})
 	v, err := s.Create(7, "", blob.Placement{}, ttlOfAYear)
 	must(t, err)
 	commitBlobs(t, v, 1)
+	first := v.Status().ModifiedAt
 	clock.advance(2 * year)
 	appendBlob(t, v, 2)
-	if err := v.Log().Expire(v.Status().ModifiedAt); !errors.Is(err, ErrAlive) {
+	if err := v.Log().Expire(first); !errors.Is(err, ErrAlive) {
 		t.Fatalf("with a write in flight: %v", err)
 	}
 	v.Log().Publish(v.Log().End())
@@ -162,7 +162,7 @@ func TestVolumeDoesNotExpireBeforeAWriteOfUnknownTime(t *testing.T) {
 	must(t, errors.Join(s.Close(), disk.Corrupt(testBase+".dat", last+50, 1)))
 	s, v = openTestVolume(t, disk, Config{Now: clock.Now})
 	defer s.Close()
-	if err := v.Log().Expire(v.Status().ModifiedAt); !errors.Is(err, ErrAlive) {
+	if err := v.Log().Expire(first); !errors.Is(err, ErrAlive) {
 		t.Errorf("with a damaged last record: %v", err)
 	}
 	wantData(t, v, 2, payload(2, 100))

@@ -7,13 +7,16 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/erasure"
 	"weed/storage/idxfile"
+	"weed/storage/record"
 )
 
 func lockTestVolume(t testing.TB, disk vfs.FS) Offline {
@@ -296,5 +299,21 @@ func TestFixFails(t *testing.T) {
 			}
 			return
 		}
+	}
+}
+
+func TestFixLeavesACodedCopyAlone(t *testing.T) {
+	_, files, _ := standardVolume(t)
+	code := erasure.Code{Volume: 7, ID: 9, Scheme: erasure.Scheme{Data: 2, Parity: 1}, Begin: SuperblockSize,
+		Origin: erasure.Origin{Floor: int64(len(files.dat)), Sum: record.UpdateChecksum(0, files.dat[SuperblockSize:])}}
+	code.Add(SuperblockSize, code.End())
+	must(t, code.Sum(bytes.NewReader(files.dat), nil))
+	files.dat = (&erasure.Header{Code: code, Number: erasure.NoShard}).Bytes()
+	disk := files.disk(t)
+	o := lockTestVolume(t, disk)
+	defer o.Close()
+	_, err := o.Fix(ignoreProgress)
+	if err == nil || !strings.Contains(err.Error(), "erasure-coded") || !bytes.Equal(readTestFile(t, disk, testBase+".idx"), files.idx) {
+		t.Errorf("the index file was replaced, or the error is wrong: %v", err)
 	}
 }

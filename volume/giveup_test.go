@@ -31,6 +31,10 @@ func TestBlobThatAnotherCopyHasIsNotGivenUp(t *testing.T) {
 	content := noise(3000, 1)
 	p.nodes[0].put(fid, content)
 	p.same()
+	v, _ := p.nodes[0].node.Store.Volume(3)
+	if _, err := v.Snapshot(); err != nil { // only a record that is in the index file can count as lost
+		t.Fatal(err)
+	}
 	flip(t, p.dat(0), content)
 	if failure := p.nodes[0].step(wire.ErasureOrder{Step: wire.StepGiveUpDamaged}); failure != "" {
 		t.Error(failure)
@@ -65,10 +69,11 @@ func TestCopyGivesUpOnlyWhatItsShardsHaveOrHaveLost(t *testing.T) {
 	do(wire.StepGiveUp, 0, true)
 }
 
-func TestDeleteAfterDamageNeedsALostBlobAndNoPrecondition(t *testing.T) {
+func TestDeleteAfterDamageNeedsALostBlobItsCookieAndNoPrecondition(t *testing.T) {
 	disk := stoppedWith(t, "first")
 	n := run(t, onDisk(disk))
 	corrupt(t, disk, inFirstKey)
+	n.do("DELETE", "/3,01deadbeef", "").want(500)
 	n.do("DELETE", fid, "", "If-Match", `"another version"`).want(500)
 	corrupt(t, disk, inFirstKey) // the disk reads well again
 

@@ -11,15 +11,10 @@ import (
 	"weed/filer/codec"
 	"weed/filer/objects"
 	"weed/filer/objects/objectstest"
+	"weed/filer/store"
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/wire"
 )
-
-func (x *fixture) check(err error) {
-	x.t.Helper()
-	if err != nil {
-		x.t.Fatal(err)
-	}
-}
 
 func (x *fixture) setVersioning(to objects.Versioning) {
 	x.configure(func(b *objects.Bucket) { b.Versioning = to })
@@ -38,7 +33,7 @@ func (x *fixture) wantStored(key, content string) {
 func (x *fixture) upload(key, content string) (id string, refs []objects.PartRef) {
 	x.t.Helper()
 	id, err := x.Begin(ctx, "b", &objects.Object{Key: key})
-	x.check(err)
+	x.must(err)
 	return id, []objects.PartRef{{Number: 1, ETag: x.part(key, id, 1, content).ETag}}
 }
 
@@ -50,7 +45,7 @@ func TestCompletionThatIsOvertakenByItsRetryKeepsTheParts(t *testing.T) {
 		return err
 	})
 	_, err := x.Complete(ctx, "b", "k", id, refs, objects.CompleteOptions{Check: refuse, Seal: func(*objects.Object, []objects.Part) error { return retry() }})
-	x.check(err)
+	x.must(err)
 	x.wantStored("k", "the part")
 }
 
@@ -68,7 +63,7 @@ func TestRewindYieldsToChangesAfterItsPlan(t *testing.T) {
 			return nil
 		}})
 		if !errors.Is(err, objects.ErrNotVersioned) {
-			x.check(err)
+			x.must(err)
 		}
 		x.wantStored("k", want)
 	}
@@ -78,10 +73,10 @@ func TestLifecycleSparesKeptAndLockedVersionsAndYoungUploads(t *testing.T) {
 	x := start(t)
 	x.configure(func(b *objects.Bucket) { b.Versioning, b.Locking.Enabled = objects.Enabled, true })
 	_, err := x.Put(ctx, "b", &objects.Object{Key: "k", Lock: objects.Lock{Hold: true}}, strings.NewReader("held"), -1, objects.PutOptions{})
-	x.check(err)
+	x.must(err)
 	x.put("k", "kept, because a marker is no version", objects.PutOptions{})
 	_, err = x.Delete(ctx, "b", "k", nil)
-	x.check(err)
+	x.must(err)
 	x.put("k", "current", objects.PutOptions{})
 	x.upload("open", "part")
 	if _, due := x.due([]lifecycle.Rule{{Enabled: true, NoncurrentDays: 1, KeepNoncurrent: 1, UploadDays: 10}}, 5); len(due) > 0 {
@@ -112,8 +107,52 @@ func TestNoLockIsPromisedUnlessItsVolumesAreProtected(t *testing.T) {
 	x.configure(func(b *objects.Bucket) { b.Versioning, b.Locking.Enabled = objects.Enabled, true })
 	x.put("k", "content", objects.PutOptions{})
 	other, err := objects.Open(x.store, unprotected{}, time.Now)
-	x.check(err)
+	x.must(err)
 	if _, err := other.Change(ctx, "b", "k", func(o *objects.Object) error { o.Lock.Hold = true; return nil }); !errors.Is(err, errRefused) {
 		t.Errorf("a legal hold: %v", err)
 	}
+}
+
+func TestUploadThatIsNewOrGetsAPartIsNotIdle(t *testing.T) {
+	x := start(t)
+	first, err := x.Begin(ctx, "b", &objects.Object{Key: "a"})
+	x.must(err)
+	second, _ := x.upload("b", "part")
+	x.must(x.AbortIdle(ctx, time.Now().Add(-time.Hour), func(string, *objects.OpenUpload) {}))
+	_, err = x.Upload(ctx, "b", "a", first)
+	x.must(err)
+
+	// The second upload gets a part after it was listed.
+	x.must(x.AbortIdle(ctx, time.Now().Add(time.Hour), func(string, *objects.OpenUpload) { x.part("b", second, 2, "more") }))
+	if parts, _, err := x.Parts(ctx, "b", second, 0, 10); len(parts) != 2 {
+		t.Errorf("%d parts are left: %v", len(parts), err)
+	}
+}
+
+func TestRestoredObjectReplacesAnotherOnlyIfAsked(t *testing.T) {
+	for _, want := range []string{"newer", "saved"} {
+		x := start(t)
+		x.put("k", "saved", objects.PutOptions{})
+		saved := &x.rowsIn("b", store.Objects)[0]
+		x.put("k", "newer", objects.PutOptions{})
+		item := &wire.RestoreItem{Bucket: "b", Key: "k", Value: saved.Head, Body: saved.Body, Latest: true, Overwrite: want == "saved"}
+		_, err := objects.NewRestorer(x.Buckets).Version(ctx, item, strings.NewReader("saved"))
+		x.must(err)
+		x.wantStored("k", want)
+	}
+}
+
+func TestLoadedPartDestroysNoContentThatMayBeLocked(t *testing.T) {
+	x := start(t)
+	x.configure(func(b *objects.Bucket) { b.Versioning, b.Locking.Enabled = objects.Enabled, true })
+	id, refs := x.upload("k", "first try")
+	outdated := &x.rowsIn("b", store.Parts)[0]
+	refs[0].ETag = x.part("k", id, 1, "the part").ETag
+	_, err := x.Complete(ctx, "b", "k", id, refs, objects.CompleteOptions{})
+	x.must(err)
+	x.must(x.LoadRow(ctx, "b", store.Parts, &x.rowsIn("b", store.Parts)[0]))
+	if err := x.LoadRow(ctx, "b", store.Parts, outdated); !errors.Is(err, objects.ErrLocked) {
+		t.Errorf("another content: %v", err)
+	}
+	x.wantStored("k", "the part")
 }

@@ -2,11 +2,14 @@ package sites
 
 import (
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
 	"weed/filer/objects"
+	"weed/filer/store"
 	"weed/internal/meta/paused"
 	"weed/internal/wire"
 )
@@ -44,5 +47,20 @@ func TestMirrorKeepsAVersionUntilItHasTheNewerOne(t *testing.T) {
 	a.work()
 	if _, got := b.content(photos, "old", ""); got != "from before the link" {
 		t.Errorf("the mirror has %q", got)
+	}
+}
+
+func TestLoadedRowReplacesNoContentThatIsSetAside(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	for _, content := range []string{"second", "third"} {
+		must(a.put("old", content, objects.Object{}))
+		a.work()
+	}
+	b.order(wire.SiteOrder{Do: wire.SiteUnlink, Bucket: photos})
+	before := b.aside()
+	row := must(must(b.Store.Buckets()).Row(ctx, photos, store.Aside, store.Name{Key: "old", ID: before[1].ID}))
+	row.ID = before[0].ID
+	if err := b.all.LoadRow(ctx, photos, store.Aside, &row); !strings.Contains(fmt.Sprint(err), "does not fit") || b.aside()[0].ETag != before[0].ETag {
+		t.Errorf("the version was replaced: %v", err)
 	}
 }

@@ -2,11 +2,13 @@ package group
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weed/filer/store"
@@ -367,7 +369,7 @@ func TestAllMembersGetNewAddresses(t *testing.T) {
 
 func TestDamagedMemberKeepsItsFilesWhileAnotherIsMissing(t *testing.T) {
 	members := startMembers(t, 3)
-	putFiles(t, members[0].client(), 0, 4)
+	putFiles(t, members[0].client(), 0, 1)
 	awaitWhole(t, members)
 	_, others := leaderOf(t, members)
 	m := others[0]
@@ -375,13 +377,48 @@ func TestDamagedMemberKeepsItsFilesWhileAnotherIsMissing(t *testing.T) {
 		t.Fatal(err)
 	}
 	await(t, "the member is missed", func() error { return is(!m.replica().othersAreWell()) })
-	flipText(t, filepath.Join(m.cfg.Dir, boltkv.FileName), fileValue(2))
+	wantFilesKeptAfterDamage(t, m)
+}
+
+func TestDamagedMemberKeepsItsFilesWhileItsDiskFails(t *testing.T) {
+	members, disks := startWithFaults(t, false)
+	leader, others := leaderOf(t, members)
+	m := others[0]
+	if err := m.replica().machine.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	disks[m].Set(syscall.EIO)
+	putFiles(t, leader.client(), 1, 2)
+	await(t, "the disk has failed", func() error { return is(!m.replica().raft.DiskWorks()) })
+	wantFilesKeptAfterDamage(t, m)
+}
+
+func wantFilesKeptAfterDamage(t *testing.T, m *testMember) {
+	t.Helper()
+	flipText(t, filepath.Join(m.cfg.Dir, boltkv.FileName), fileValue(0))
 	_ = m.replica().machine.files.Load().Check(t.Context()) // it notes the damage
 	hasStartedOver := func() bool { return m.running.Load().repairs.Load() > 0 }
 	await(t, "the member has decided", func() error {
 		return is(hasStartedOver() || strings.Contains(m.logged(), "when all other members are up"))
 	})
-	if hasStartedOver() || !m.replica().votes() {
-		t.Error("the member has given up its files or its vote")
+	if hasStartedOver() {
+		t.Error("the member has given up its files")
+	}
+}
+
+func TestDamagedFilesStayUntilTheMemberVotesAgain(t *testing.T) {
+	m, err := Open(t.Context(), newMembers(t, 3)[0].cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var fetched bytes.Buffer
+	err = errors.Join(machineWith(t, 1).Send(t.Context(), &fetched), m.replica.Load().machine.Receive(&fetched, func() error { return nil }))
+	aside := t.TempDir()
+	m.damaged = aside
+	oneRound, cancel := context.WithTimeout(t.Context(), watchEvery)
+	defer cancel()
+	err = errors.Join(err, m.Run(oneRound))
+	if _, statErr := os.Stat(aside); err != nil || statErr != nil {
+		t.Error(err, statErr)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/memkv"
+	"weed/internal/meta/kv/raw"
 )
 
 // The suite of package storetest runs in filer/store/storetest/memory, which is these rules on memkv.
@@ -170,5 +171,22 @@ func TestOutdatedChangesRemoveNothing(t *testing.T) {
 	edit(mark)
 	if _, err := b.Row(ctx, "b", mark.Set, mark.Name); err != nil {
 		t.Errorf("the mark of a change that was not sent: %v", err)
+	}
+}
+
+func TestRestoreLoadsOnlyIntoAnUnusedStoreOrItsOwnPart(t *testing.T) {
+	load := func(s *Store, point string) error {
+		_, err := s.Raw(t.Context(), raw.Request{Op: raw.Load, Name: point, Settings: map[string]string{"keys": point}})
+		return err
+	}
+	used, _ := counting(memkv.New())
+	must(used.SetSetting(t.Context(), "keys", 0, []byte("first")))
+	begun, _ := counting(memkv.New())
+	must(0, load(begun, "first"))
+	for _, s := range []*Store{used, begun} {
+		err := load(s, "second")
+		if keys, _, _ := s.Setting(t.Context(), "keys"); !errors.Is(err, store.ErrConflict) || string(keys) != "first" {
+			t.Errorf("the store has the keys %q: %v", keys, err)
+		}
 	}
 }

@@ -348,3 +348,23 @@ func TestShrinkerReusesNoLogWhoseFlushHasFailed(t *testing.T) {
 	fails.Store(false)
 	wantRows(t, e, want, fmt.Sprint("after the look, with the error ", err))
 }
+
+// On a full disk, deletions reach the file before the rest of their log does.
+func TestOnlyDeletionsAreAppliedAhead(t *testing.T) {
+	e := small(t, t.TempDir(), config{logBytes: logBytes}).Engine
+	setRows(t, e, 0, 2, "a")
+	mustDrain(t, e)
+	setRows(t, e, 0, 1, "")
+	setRows(t, e, 1, 2, "b")
+	err := errors.Join(e.do(func() error { return e.deleteAhead(e.active) }), e.file().inspect(func(s *snapshot) error {
+		deleted, _ := s.get(kv.Bodies, rowKey(0))
+		replaced, err := s.get(kv.Bodies, rowKey(1))
+		if deleted != nil || !bytes.HasSuffix(replaced, []byte("a")) {
+			t.Errorf("the file has %.10q and %.10q", deleted, replaced)
+		}
+		return err
+	}))
+	if err != nil {
+		t.Fatal(err)
+	}
+}

@@ -348,3 +348,14 @@ func TestThinningKeepsADraftThatMayBeNeeded(t *testing.T) {
 		}
 	}
 }
+
+func TestThinningRemovesNoDataWhileAPointCannotBeRead(t *testing.T) {
+	dir := target.Dir(t.TempDir())
+	r := &Repo{Target: dir}
+	addPoint(t, r, false)
+	failing := &Repo{Target: unreadableFile{dir, must(r.Points(t.Context()))[0].name}}
+	if _, err := failing.Thin(t.Context(), Keep{"": 1}, time.Now()); !errors.Is(err, io.ErrClosedPipe) {
+		t.Error(err)
+	}
+	wantIntact(t, r, 1, 2)
+}
