@@ -178,6 +178,7 @@ func TestChunkStaysWhileAnybodyMayNeedIt(t *testing.T) {
 func TestOwnReservationsAreNotReleasedAtTheStart(t *testing.T) {
 	d, rows := withDrops(t, 0)
 	c := d.owner.claims
+	c.now = time.Now
 	err := errors.Join(rows.AddClaim(t.Context(), store.Claim{ID: "new", Owner: c.owner, FID: "1,0100000001", Count: 1}), c.clean(t.Context(), true))
 	if doomed, _ := rows.Drops(t.Context(), "", 1); len(doomed) > 0 || err != nil {
 		t.Errorf("%v is about to be deleted: %v", doomed, err)

@@ -368,7 +368,7 @@ func TestAllMembersGetNewAddresses(t *testing.T) {
 }
 
 func TestDamagedMemberKeepsItsFilesWhileAnotherIsMissing(t *testing.T) {
-	members := startMembers(t, 3)
+	members := startMembers(t, 5) // so that the rest could accept a resignation
 	putFiles(t, members[0].client(), 0, 1)
 	awaitWhole(t, members)
 	_, others := leaderOf(t, members)
