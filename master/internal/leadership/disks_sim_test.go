@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"weed/client"
 	"weed/internal/blob"
@@ -24,7 +25,8 @@ import (
 
 type simCopy struct {
 	wire.VolumeInfo
-	config wire.VolumeConfig
+	config  wire.VolumeConfig
+	healsAt time.Time // if it is damaged
 }
 
 type simShard struct {
@@ -42,6 +44,8 @@ type simDisk struct {
 	shards        map[simShard]wire.Shard
 	shardBytes    int64
 	compacting    int64 // bytes of unfinished copies
+	// unnoticedUntil is when the leader has certainly noticed a silent loss.
+	unnoticedUntil time.Time
 
 	beating sync.Mutex // held during a heartbeat
 	beat    wire.Heartbeat
@@ -66,6 +70,9 @@ func (d *simDisk) insertEmpty() {
 	defer d.store.mu.Unlock()
 	d.up, d.copies, d.shards, d.shardBytes, d.told = true, map[uint32]*simCopy{}, map[simShard]wire.Shard{}, 0, nil
 	d.beat = wire.Heartbeat{URL: d.name, Machine: d.machine, Incarnation: d.beat.Incarnation + 1, Shards: d.beat.Shards + 1}
+	if d.store.inRacks {
+		d.beat.Rack = d.machine
+	}
 }
 
 // ServeHTTP answers the few questions that the masters don't send through their Commander.
@@ -167,7 +174,7 @@ func (d *simDisk) report() {
 		if reply.Fellows != nil {
 			d.beat.Fellows = reply.Fellows.Hash
 		}
-		learned := false
+		learned := reply.Resend && !reply.Later && !hb.Full
 		for _, c := range reply.Configs {
 			learned = d.adopt(c) || learned
 		}
@@ -216,19 +223,32 @@ func (s *simStore) obey(host, path string, in, out any) (changed []*simDisk, err
 		return nil, syscall.ECONNREFUSED
 	}
 	switch order := in.(type) {
+	case wire.CompareOrphan:
+		*out.(*wire.OrphanStatus) = wire.OrphanStatus{Verdict: wire.OrphanSuperseded}
+		return nil, nil
 	case wire.CreateVolume:
 		err = d.create(&order, out.(*wire.VolumeInfo))
 	case wire.DeleteVolume:
+		if s.isLate(fmt.Sprint(host, order)) {
+			return nil, syscall.ETIMEDOUT
+		}
+		defer s.watchMargin(order.ID, "the deletion of its copy on "+host)()
 		delete(d.copies, order.ID)
 	case wire.SetPlacement:
 		if d.adopt(order.Config); d.copies[order.Config.ID] != nil {
 			d.copies[order.Config.ID].ReplicaPlacement = placementOf(order.Replication)
 		}
 	case wire.ChangeCopies:
+		if order.Forget == "" && s.isLate(fmt.Sprint(host, order)) {
+			return nil, syscall.ETIMEDOUT
+		}
 		return d.changeCopies(&order, out)
 	case wire.VacuumVolume:
 		err = d.compact(&order, out.(*wire.VacuumStatus))
 	case *wire.ErasureOrder:
+		if order.Step == wire.StepUse || order.Step == wire.StepDelete {
+			defer s.watchMargin(order.ID, fmt.Sprintf("%+v on %s", order, host))()
+		}
 		err = d.code(order)
 	default:
 		if list, is := out.(*wire.Shards); is {
@@ -282,11 +302,16 @@ func (d *simDisk) changeCopies(order *wire.ChangeCopies, out any) ([]*simDisk, e
 	}
 	next := c.config
 	next.Members = slices.DeleteFunc(slices.Clone(next.Members), func(name string) bool { return name == order.Drop })
-	if to := d.store.byName[order.Add]; to != nil && to.copies[order.ID] != nil && !slices.Contains(next.Members, to.name) {
+	if to := d.store.byName[order.Add]; to != nil && to.up && to.copies[order.ID] != nil && !slices.Contains(next.Members, to.name) {
 		if err := to.takes(uint64(max(c.storedBytes()-to.copies[order.ID].storedBytes(), 0)), true); err != nil {
 			return nil, err
 		}
 		to.copies[order.ID].VolumeInfo, next.Members = c.VolumeInfo, append(next.Members, to.name)
+		to.copies[order.ID].ReadOnlyCauses = 0
+		d.store.arrived[order.ID]++
+	}
+	if order.Drop != "" {
+		d.store.checkDrop(order.ID, order.Drop)
 	}
 	if order.Lead != "" {
 		next.Primary = order.Lead
@@ -364,7 +389,6 @@ func (d *simDisk) compact(order *wire.VacuumVolume, status *wire.VacuumStatus) e
 
 func (d *simDisk) code(order *wire.ErasureOrder) error {
 	c, key, sizes := d.copies[order.ID], simShard{order.Code, order.Number}, d.store.codeBytes
-	_, has := d.shards[key]
 	switch order.Step {
 	case wire.StepPlan, wire.StepUse:
 		if c == nil || c.origin() != (wire.Origin{Revision: order.Revision, Floor: order.Floor}) {
@@ -377,7 +401,7 @@ func (d *simDisk) code(order *wire.ErasureOrder) error {
 		}
 	case wire.StepBuild:
 		bytes := sizes[order.Code] / uint64(order.Data)
-		if has {
+		if d.hasIntact(key) {
 			return nil
 		}
 		if err := d.takes(bytes, order.Reserve); err != nil {
@@ -388,6 +412,8 @@ func (d *simDisk) code(order *wire.ErasureOrder) error {
 		if d.store.work(); d.beat.Incarnation != life {
 			return syscall.ECONNRESET
 		}
+		d.shardBytes -= d.shards[key].Bytes
+		d.store.arrived[order.ID]++
 		d.shards[key] = wire.Shard{ID: order.ID, Code: order.Code, Number: order.Number, Data: order.Data, Parity: order.Parity, Bytes: int64(bytes)}
 		d.beat.Shards++
 	case wire.StepDelete:
@@ -396,4 +422,9 @@ func (d *simDisk) code(order *wire.ErasureOrder) error {
 		d.beat.Shards++
 	}
 	return nil
+}
+
+func (d *simDisk) hasIntact(key simShard) bool {
+	shard, has := d.shards[key]
+	return has && !shard.Damaged
 }

@@ -16,6 +16,7 @@ import (
 	"weed/master/internal/node"
 	"weed/master/internal/reconcile"
 	"weed/master/internal/stores"
+	"weed/master/internal/term"
 	"weed/master/internal/term/termtest"
 	"weed/master/state"
 	"weed/topology"
@@ -37,21 +38,33 @@ type simStore struct {
 	changes   int               // counts the commands that have changed something
 	working   int               // long steps in progress
 	data      int64             // that clients have stored, and not deleted
+	arrived   map[uint32]int    // counts the copies and shards that were written for each volume
+
+	inRacks bool                 // each machine has a rack of its own
+	delayed map[string]time.Time // see isLate; nil if all commands are obeyed at once
 }
 
 // newSimStore starts a store that is to survive some losses, or with 0 a store with two copies and -erasure=auto. Each list has the disks of
 // one machine, in terabytes. The size of volumes is chosen so that the disks hold about so many.
 func newSimStore(t *testing.T, losses, volumes int, machines ...[]int64) *simStore {
-	var limit int64
+	return startSimStore(t, losses, sizeLimit(volumes, machines), func(*node.Config) {}, machines...)
+}
+
+// newStoreOfCopies starts a store with two copies that encodes nothing.
+func newStoreOfCopies(t *testing.T, volumes int, machines ...[]int64) *simStore {
+	return startSimStore(t, 0, sizeLimit(volumes, machines), func(c *node.Config) { c.Erasure = state.Policy{} }, machines...)
+}
+
+func sizeLimit(volumes int, machines [][]int64) (limit int64) {
 	for _, size := range slices.Concat(machines...) {
 		limit += size * terabyte / int64(volumes)
 	}
-	return startSimStore(t, losses, limit, machines...)
+	return limit
 }
 
-// startSimStore is newSimStore with a given limit for the size of volumes.
-func startSimStore(t *testing.T, losses int, limit int64, machines ...[]int64) *simStore {
-	s := &simStore{t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}}
+// startSimStore is newSimStore with a given limit for the size of volumes, and with a change of the flags.
+func startSimStore(t *testing.T, losses int, limit int64, change func(*node.Config), machines ...[]int64) *simStore {
+	s := &simStore{t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}, arrived: map[uint32]int{}}
 	s.Fixture = termtest.NewWith(t, func(n *node.Node) {
 		n.Orders, n.Metrics = s, termtest.Counters()
 		n.Cfg.VolumeSizeLimitBytes, n.Cfg.GarbageThreshold, n.Cfg.ErasureAfter = uint64(s.limit), 0.3, 7*24*time.Hour
@@ -62,11 +75,9 @@ func startSimStore(t *testing.T, losses int, limit int64, machines ...[]int64) *
 		if *simLog {
 			n.Log = slog.New(slog.NewTextHandler(t.Output(), nil))
 		}
+		change(&n.Cfg)
+		s.inRacks = n.Cfg.DefaultReplication.Racks > 0
 	})
-	view := s.Machine.View()
-	s.leader = newLeader(s.Term, view, nil, stores.NewBook(s.Node), reconcile.NewExtents(s.Node))
-	s.leader.start(view, func() {})
-	s.Filling.Store(false)
 	if losses > 0 {
 		s.record(state.Survive{Losses: losses})
 	}
@@ -75,10 +86,19 @@ func startSimStore(t *testing.T, losses int, limit int64, machines ...[]int64) *
 			s.addDisk(fmt.Sprint("m", i), size*terabyte)
 		}
 	}
-	s.Do(s.pulse)
-	s.Jobs.Start(func() { s.EveryPulse(nil, s.pulse) })
+	s.lead()
 	s.rest()
 	return s
+}
+
+// lead starts the controllers of the term, and the heartbeats.
+func (s *simStore) lead() {
+	view := s.Machine.View()
+	s.leader = newLeader(s.Term, view, nil, stores.NewBook(s.Node), reconcile.NewExtents(s.Node))
+	s.leader.start(view, func() {})
+	s.Filling.Store(false)
+	s.Do(s.pulse)
+	s.Jobs.Start(func() { s.EveryPulse(nil, s.pulse) })
 }
 
 // record sets -survive without the checks of the masters' own hardware.
@@ -104,6 +124,7 @@ func (s *simStore) pulse() {
 			}
 			s.regroup(before, next)
 		}
+		s.heal(v)
 	}
 	s.mu.Unlock()
 	for _, d := range disks {
@@ -237,7 +258,7 @@ func (s *simStore) remove(share float64) {
 
 func (s *simStore) lose(d *simDisk) {
 	s.mu.Lock()
-	d.up = false
+	d.up, d.unnoticedUntil = false, s.Now().Add((term.SilentPulses+2)*s.Cfg.Pulse)
 	s.mu.Unlock()
 	s.rest()
 }
@@ -252,15 +273,21 @@ func (s *simStore) add(machine string, terabytes int64) {
 	s.rest()
 }
 
+func (s *simStore) beginDrain(disks ...*simDisk) (err error) {
+	for _, d := range disks {
+		s.Do(func() {
+			if err = s.leader.Erasure.CheckDrain(state.ServerID(d.name)); err == nil {
+				err = s.leader.Repair.Drain(state.ServerID(d.name))
+			}
+		})
+	}
+	return err
+}
+
 // drain empties a disk and takes it out, unless the masters refuse.
-func (s *simStore) drain(d *simDisk) (err error) {
+func (s *simStore) drain(d *simDisk) error {
 	s.t.Helper()
-	s.Do(func() {
-		if err = s.leader.Erasure.CheckDrain(state.ServerID(d.name)); err == nil {
-			err = s.leader.Repair.Drain(state.ServerID(d.name))
-		}
-	})
-	if err != nil {
+	if err := s.beginDrain(d); err != nil {
 		return err
 	}
 	if s.rest(); len(d.copies)+len(d.shards) > 0 {
@@ -300,7 +327,7 @@ func (s *simStore) whole() (err error) {
 			err = errors.Join(err, fmt.Errorf("volume %d has the members %s and the scheme %s: %s", v.ID, v.Members, code.Scheme, s.leader.Repair.Outlook(v.ID)))
 		}
 		for number, holder := range code.Holders {
-			if _, has := s.byName[string(holder)].shards[simShard{code.ID, number}]; !has || !s.byName[string(holder)].up {
+			if d := s.byName[string(holder)]; !d.hasIntact(simShard{code.ID, number}) || !d.up {
 				err = errors.Join(err, fmt.Errorf("volume %d lacks shard %d", v.ID, number))
 			}
 		}

@@ -51,9 +51,19 @@ func NewWith(t *testing.T, change func(*node.Node)) *Fixture {
 	f.must(err)
 	t.Cleanup(func() { _, _, _ = n.Store.Close(), n.Client.Close(), ln.Close() })
 	f.awaitElection(n.Store)
-	f.Term = term.Begin(context.Background(), n, n.Store.Term(), n.Machine.View(), func(*topology.Target) []byte { return nil })
-	t.Cleanup(f.Close)
+	f.begin(n)
+	t.Cleanup(func() { f.Close() })
 	return f
+}
+
+func (f *Fixture) begin(n *node.Node) {
+	f.Term = term.Begin(context.Background(), n, n.Store.Term(), n.Machine.View(), func(*topology.Target) []byte { return nil })
+}
+
+// NextTerm ends the term, and begins another term that knows only the records.
+func (f *Fixture) NextTerm() {
+	f.Close()
+	f.begin(f.Node)
 }
 
 func (f *Fixture) must(err error) {

@@ -1,0 +1,138 @@
+package leadership
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/test/seeded"
+	"weed/internal/test/thin"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+var faultSeeds = flag.Int("sim.faults", 1, "how many histories TestFaultsDuringMoves runs for each kind of store")
+
+// isLate lets a command fail until some time has passed. So a fault can come between any two steps of a move. It needs s.mu.
+func (s *simStore) isLate(command string) bool {
+	if s.delayed == nil {
+		return false
+	}
+	if at, known := s.delayed[command]; known && s.Now().After(at) {
+		delete(s.delayed, command)
+		return false
+	}
+	s.delayed[command] = s.Now()
+	s.changes++
+	return true
+}
+
+// stop takes a server down, and keeps its files. The server says goodbye, so the leader knows that at once.
+func (s *simStore) stop(d *simDisk) {
+	hb := d.compose()
+	s.mu.Lock()
+	d.up, hb.Leaving = false, true
+	s.mu.Unlock()
+	s.Do(func() { _ = s.leader.Registry.AnswerHeartbeat(hb, new(wire.HeartbeatReply)) })
+	s.Do(s.pulse)
+}
+
+// resume starts a server with its old files.
+func (s *simStore) resume(d *simDisk) {
+	s.mu.Lock()
+	d.up, d.told = true, nil
+	s.mu.Unlock()
+	s.Do(s.pulse)
+}
+
+// damage hits the copies or the shards on a disk, of all volumes that survive that.
+func (s *simStore) damage(d *simDisk, shards bool) {
+	s.mu.Lock()
+	for v := range s.Machine.View().Volumes() {
+		code := v.Coding().Code
+		key := simShard{code.ID, slices.Index(code.Holders, state.ServerID(d.name))}
+		switch c, shard := d.copies[uint32(v.ID)], d.shards[key]; {
+		case s.marginOf(v, "")[0] < 1:
+		case shards && d.hasIntact(key):
+			shard.Damaged = true
+			d.shards[key] = shard
+			d.beat.Shards++
+		case !shards && c != nil:
+			c.ReadOnlyCauses, c.healsAt = wire.ReadOnlyDamaged, s.Now().Add(5*s.Cfg.Pulse)
+		}
+	}
+	s.mu.Unlock()
+	s.Do(d.report)
+}
+
+// heal lets the members of a volume repair their damage, as volume servers do without the masters. It needs s.mu.
+func (s *simStore) heal(v *state.Volume) {
+	for _, member := range v.Members {
+		if c := s.byName[string(member)].copies[uint32(v.ID)]; c != nil && c.ReadOnlyCauses != 0 && s.Now().After(c.healsAt) {
+			c.ReadOnlyCauses = 0
+			s.changes++
+		}
+	}
+}
+
+// TestFaultsDuringMoves drains a disk while leaders change, disks leave and return with old files, and pieces are damaged. No step may lower
+// a margin below the promise, and the drain must end.
+func TestFaultsDuringMoves(t *testing.T) {
+	t.Parallel()
+	three := [][]int64{equal(3, 8), equal(3, 8), equal(3, 8)}
+	racks := func(c *node.Config) { c.DefaultReplication = blob.Placement{Racks: 1} }
+	for name, start := range map[string]func(*testing.T) *simStore{
+		"copies":   func(t *testing.T) *simStore { return newStoreOfCopies(t, 80, equal(5, 8)) },
+		"disks":    func(t *testing.T) *simStore { return newSimStore(t, 2, 112, equal(7, 8)) },
+		"machines": func(t *testing.T) *simStore { thin.Omit(t); return newSimStore(t, 1, 144, three...) },
+		"racks": func(t *testing.T) *simStore {
+			thin.Omit(t)
+			return startSimStore(t, 0, sizeLimit(144, three), racks, three...)
+		},
+	} {
+		for i := range uint64(*faultSeeds) {
+			t.Run(fmt.Sprint(name, "-", seeded.Seed()+i), func(t *testing.T) { start(t).drainUnderFaults(rand.New(rand.NewPCG(seeded.Seed()+i, 0))) })
+		}
+	}
+}
+
+func (s *simStore) drainUnderFaults(rng *rand.Rand) {
+	s.fillTo(s.usable() / 4)
+	s.mu.Lock()
+	s.delayed = map[string]time.Time{}
+	s.mu.Unlock()
+	leaving := s.disks[rng.IntN(len(s.disks))]
+	if err := s.beginDrain(leaving); err != nil {
+		s.t.Fatal(err)
+	}
+	var down *simDisk
+	for range 24 {
+		s.Pass(time.Duration(1+rng.IntN(3)) * s.Cfg.Pulse)
+		switch d, fault := s.disks[rng.IntN(len(s.disks))], rng.IntN(6); {
+		case fault == 0:
+			s.NextTerm()
+			s.lead()
+		case fault <= 2:
+			s.damage(d, fault == 1)
+		case down == nil:
+			down = d
+			s.stop(d)
+		default:
+			s.resume(down)
+			down = nil
+		}
+	}
+	if down != nil {
+		s.resume(down)
+	}
+	s.rest()
+	s.wantWhole()
+	if view, name := s.Machine.View(), state.ServerID(leaving.name); view.VolumeCountOn(name)+view.ShardCountOn(name) > 0 {
+		s.t.Errorf("the drain of %s is stuck\n%s", name, s)
+	}
+}
