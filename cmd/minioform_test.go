@@ -30,6 +30,7 @@ func TestMinIOFormWidensNoSetting(t *testing.T) {
 		{"--address 127.0.0.1:9000", "WEED_IP=192.0.2.1", "127.0.0.1 127.0.0.1 *"},
 		{"--address 127.0.0.1:9000 -ip=192.0.2.1", "", "127.0.0.1 192.0.2.1 *"},
 		{"-ip=127.0.0.2 -peers=127.0.0.2,127.0.0.3,127.0.0.4", "MINIO_BROWSER=off", "127.0.0.2 127.0.0.2 *"},
+		{"-ip=192.0.2.1 -peers=192.0.2.1,192.0.2.2,192.0.2.3", "MINIO_BROWSER=off", "192.0.2.1 192.0.2.1 *"},
 		{"-allowedOrigins=http://a", "", "0.0.0.0 0.0.0.0 "},
 		{"", "WEED_S3_ALLOWED_ORIGINS=http://a", "0.0.0.0 0.0.0.0 http://a"},
 	} {
@@ -47,14 +48,6 @@ func TestMinIOFormWidensNoSetting(t *testing.T) {
 		if got != c.want {
 			t.Errorf("%s %s: %q, want %q", c.variables, c.flags, got, c.want)
 		}
-	}
-}
-
-func TestAClosedConsoleContradictsPeers(t *testing.T) {
-	p := settings.Process{Dir: t.TempDir(), Environment: []string{"MINIO_BROWSER=off"}}
-	_, err := translateMinIO(newRoot(), strings.Fields("server ./data -ip=192.0.2.1 -peers=192.0.2.1,192.0.2.2,192.0.2.3"), p)
-	if err == nil || !strings.Contains(err.Error(), "MINIO_BROWSER=off closes") {
-		t.Error(err)
 	}
 }
 

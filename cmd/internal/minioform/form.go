@@ -190,24 +190,24 @@ func (f *form) listen() error {
 		f.add("-s3.ip.bind=" + host)
 	}
 	f.add("-s3.dropSlash")
-	err = f.placeConsole(console, own, closedBy)
+	f.placeConsole(console, own, closedBy)
 	f.add("-master.port="+consolePort, "-readTokens")
-	return err
+	return nil
 }
 
 // placeConsole chooses between MinIO's host for the console and the address that the user has given to weed, which may be "".
 // closedBy names the setting that keeps other machines from the console, if there is one.
-func (f *form) placeConsole(host, own, closedBy string) error {
-	if closedBy != "" {
+func (f *form) placeConsole(host, own, closedBy string) {
+	ip, bind := f.given["ip"], f.given["ip.bind"]
+	contradicts := closedBy != "" && (ip != "" && !isLoopback(ip) || bind != "" && !isLoopback(bind))
+	if contradicts && f.given["peers"] != "" { // a refusal would stop a working cluster at its upgrade
+		f.note("%s has no effect, because the machines of -peers need the console's port. The console asks for a key", closedBy)
+		return
+	} else if closedBy != "" {
 		f.note("with %s, only this machine reaches the console, and the ports of the master, the volume server and the filer", closedBy)
 	}
-	isWide := func(address string) bool { return address != "" && !isLoopback(address) }
-	switch ip, bind := f.given["ip"], f.given["ip.bind"]; {
-	case closedBy != "" && (isWide(ip) || isWide(bind)):
-		if f.given["peers"] != "" {
-			return cli.UsageErrorf("%s closes the console's port, but the machines of -peers need that port: "+
-				"remove that setting of MinIO. The console asks for a key", closedBy)
-		}
+	switch {
+	case contradicts:
 		f.ours = append(f.ours, "-ip="+host, "-ip.bind="+host) // the last flag wins
 	case isLoopback(own) && own != host: // nothing is narrower
 	case isAnywhere(host):
@@ -217,7 +217,6 @@ func (f *form) placeConsole(host, own, closedBy string) error {
 	case bind == "" || ip == "" && (bind == host || isAnywhere(bind)): // the servers must reach each other at -ip
 		f.add("-ip=" + host) // this wins over a variable and a file, but not over the user's flag
 	}
-	return nil
 }
 
 func isLoopback(host string) bool {
