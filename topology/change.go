@@ -20,25 +20,14 @@ func (r *replica) hasStalePlacement() bool {
 	return r.node.heard && r.placement != r.volume.layout.key.Placement
 }
 
-// notePlacements keeps t.stalePlacements in line with a volume.
-func (t *Tree) notePlacements(v *volume) {
-	switch {
-	case !v.anyPlacement:
-	case slices.ContainsFunc(v.copies, (*replica).hasStalePlacement):
-		t.stalePlacements[v.id] = struct{}{}
-	default:
-		delete(t.stalePlacements, v.id)
-	}
-}
-
 // StalePlacements returns, by volume, the names of the members that report another placement than the volume has.
 func (t *Tree) StalePlacements() map[blob.VolumeID][]string {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	stale := map[blob.VolumeID][]string{}
-	for id := range t.stalePlacements {
-		for _, r := range t.volumes[id].copies {
-			if r.hasStalePlacement() {
+	for id, v := range t.volumes {
+		for _, r := range v.copies {
+			if v.anyPlacement && r.hasStalePlacement() {
 				stale[id] = append(stale[id], r.node.at.Name)
 			}
 		}

@@ -33,3 +33,16 @@ func (t *Tree) Report(id blob.VolumeID, server string) (wire.VolumeInfo, bool) {
 	}
 	return wire.VolumeInfo{}, false
 }
+
+// Reports calls f with the Report of each member of a volume. f must not use the tree.
+func (t *Tree) Reports(id blob.VolumeID, f func(server string, info wire.VolumeInfo)) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if v := t.volumes[id]; v != nil {
+		for _, r := range v.copies {
+			if r.node.heard {
+				f(r.node.at.Name, r.info())
+			}
+		}
+	}
+}

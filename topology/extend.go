@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"math"
 	"slices"
 
 	"weed/internal/blob"
@@ -37,42 +38,40 @@ func (t *Tree) ReserveCopy(key LayoutKey, others []Location, bytes uint64, avoid
 	return &Reservation{Key: key, Servers: []*Location{n.at}, nodes: []*node{n}}, nil
 }
 
-func (t *Tree) chooseCopy(p blob.Placement, others []Location, avoid func(*node) bool) (chosen *node) {
-	shop := shopping{placement: p, room: map[rackName]int{}}
-	firsts := map[rackName]*node{}
-	for _, c := range t.dataCenters {
-		for _, r := range c.racks {
-			suits := func(n *node) bool {
-				return !holdsOne(others, n) && t.machines.Admits(p, others, n.at) && !avoid(n)
-			}
-			if n := t.firstOpen(r, suits); n != nil {
-				name := rackName{c.name, r.name}
-				firsts[name], shop.room[name] = n, r.openNodes
-				if t.machines != nil {
-					shop.room[name] = t.machines.capacity(r, p, others)
-				}
-			}
+func (t *Tree) chooseCopy(p blob.Placement, others []Location, avoid func(*node) bool) *node {
+	var open []Location
+	for _, n := range t.nodes {
+		if n.rank.free > 0 && !holdsOne(others, n.at) && t.machines.Admits(p, others, n.at) && !avoid(n) {
+			open = append(open, *n.at)
 		}
 	}
-	at := make([]rackName, 0, len(others)+1)
-	for i := range others {
-		name := rackName{others[i].DataCenter, others[i].Rack}
-		at = append(at, name)
-		if n := t.addresses[others[i].URL]; t.machines == nil && n != nil && n.free() > 0 && shop.room[name] > 0 {
-			shop.room[name]--
+	if best := t.machines.Complete(p, others, open); best != nil {
+		return t.nodes[slices.MinFunc(best, func(a, b Location) int { return compareRanks(t.nodes[a.Name].rank, t.nodes[b.Name].rank) }).Name]
+	}
+	return nil
+}
+
+// Complete returns the servers among some candidates that suit one more copy best, by the rules of ReserveCopy and in the given order.
+func (m *Machines) Complete(p blob.Placement, others, candidates []Location) (best []Location) {
+	candidates = slices.DeleteFunc(slices.Clone(candidates), func(at Location) bool { return holdsOne(others, &at) || !m.Admits(p, others, &at) })
+	shop, taken := shopping{placement: p, room: map[rackName]int{}}, slices.Clip(others)
+	for _, at := range candidates {
+		if r := (rackName{at.DataCenter, at.Rack}); shop.room[r] < p.Copies() && m.Admits(p, taken, &at) {
+			shop.room[r], taken = shop.room[r]+1, append(taken, at)
 		}
 	}
-	worst := 0
-	for r, n := range firsts {
-		badness := shop.badness(at, r)
-		if badness < 0 || chosen != nil && badness > worst {
-			continue
-		}
-		if chosen == nil || badness < worst || compareRanks(n.rank, chosen.rank) < 0 {
-			chosen, worst = n, badness
+	badness, least := map[rackName]int{}, math.MaxInt
+	for r := range shop.room {
+		if badness[r] = shop.badness(racksOf(others), r); badness[r] >= 0 {
+			least = min(least, badness[r])
 		}
 	}
-	return chosen
+	for _, at := range candidates {
+		if badness[rackName{at.DataCenter, at.Rack}] == least {
+			best = append(best, at)
+		}
+	}
+	return best
 }
 
 // rackName is where a copy is, as far as placement goes.
@@ -132,12 +131,17 @@ func (s *shopping) completable(at []rackName, missing int) bool {
 }
 
 // Fits reports whether copies are in the racks and data centers that a placement asks for, or in a part of them.
-func Fits(p blob.Placement, copies []Location) bool {
+func Fits(p blob.Placement, copies []Location) bool { return fits(p, racksOf(copies)) }
+
+// AreApart reports whether copies are in as many data centers and racks as a placement promises. They may be further apart than it asks for.
+func AreApart(p blob.Placement, copies []Location) bool { return shortOf(p, racksOf(copies)) == 0 }
+
+func racksOf(copies []Location) []rackName {
 	at := make([]rackName, len(copies))
 	for i := range copies {
 		at[i] = rackName{copies[i].DataCenter, copies[i].Rack}
 	}
-	return fits(p, at)
+	return at
 }
 
 // fits reports whether copies are at places that are part of what a placement asks for.

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"maps"
 	"slices"
 
 	"weed/internal/blob"
@@ -46,6 +47,11 @@ func CountMachines(servers []Location, atLeast int) *Machines {
 		m.racks[r] += m.all - len(seen)
 	}
 	return m
+}
+
+// Equal reports whether two counts are the same. Both may be nil.
+func (m *Machines) Equal(other *Machines) bool {
+	return m == other || m != nil && other != nil && m.all == other.all && maps.Equal(m.racks, other.racks)
 }
 
 // All returns the number of machines in the cluster.
@@ -115,20 +121,20 @@ func (t *Tree) Machines() *Machines {
 	return t.machines
 }
 
-// capacity returns how many more copies of a volume a rack can take beside the others. It counts no further than the placement needs.
-func (m *Machines) capacity(r *rack, p blob.Placement, others []Location) int {
-	taken := slices.Clip(others)
+// capacity returns how many copies of a volume a rack can take. It counts no further than the placement needs.
+func (m *Machines) capacity(r *rack, p blob.Placement) int {
+	var taken []Location
 	for _, n := range r.open {
-		if !holdsOne(taken, n) && m.Admits(p, taken, n.at) {
-			if taken = append(taken, *n.at); len(taken)-len(others) == p.Copies() {
+		if m.Admits(p, taken, n.at) {
+			if taken = append(taken, *n.at); len(taken) == p.Copies() {
 				break
 			}
 		}
 	}
-	return len(taken) - len(others)
+	return len(taken)
 }
 
 // holdsOne reports whether one of some copies is on a server.
-func holdsOne(copies []Location, n *node) bool {
-	return slices.ContainsFunc(copies, func(l Location) bool { return l.URL == n.at.URL })
+func holdsOne(copies []Location, at *Location) bool {
+	return slices.ContainsFunc(copies, func(l Location) bool { return l.URL == at.URL })
 }

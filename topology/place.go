@@ -297,7 +297,7 @@ func (p *placer) isMainRack(r *rack) bool {
 	if r.openNodes <= int(p.placement.Servers) || p.pref.Rack != "" && p.pref.Rack != r.name {
 		return false
 	}
-	if p.tree.machines != nil && p.tree.machines.capacity(r, p.placement, nil) <= int(p.placement.Servers) {
+	if p.tree.machines != nil && p.tree.machines.capacity(r, p.placement) <= int(p.placement.Servers) {
 		return false
 	}
 	if p.pref.DataNode == "" {

@@ -152,15 +152,13 @@ type Tree struct {
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
 	strays      map[blob.VolumeID][]*stray // copies that are none of the volume of their id
 	troubled    map[blob.VolumeID]Trouble  // volumes that are not served as they should
-	// stalePlacements are the volumes with a copy that reports an earlier placement.
-	stalePlacements map[blob.VolumeID]struct{}
-	wasteful        map[blob.VolumeID]struct{} // see noteGarbage
-	advanced        map[blob.VolumeID]struct{} // see Lengths.TakeChanged
-	absent          map[string]Absence         // servers that were here, by name
-	lastDisks       map[string][]wire.Disk     // as they were last reported from each address
-	draining        map[string]bool            // names of servers that get nothing new, here or not
-	machines        *Machines                  // nil unless a server on record names its machine
-	area                                       // sums over all data centers
+	wasteful    map[blob.VolumeID]struct{} // see noteGarbage
+	advanced    map[blob.VolumeID]struct{} // see Lengths.TakeChanged
+	absent      map[string]Absence         // servers that were here, by name
+	lastDisks   map[string][]wire.Disk     // as they were last reported from each address
+	draining    map[string]bool            // names of servers that get nothing new, here or not
+	machines    *Machines                  // nil unless a server on record names its machine
+	area                                   // sums over all data centers
 
 	unreadable atomic.Int64 // how many of troubled can't be read
 
@@ -186,10 +184,9 @@ func New(cfg Config) *Tree {
 		strays:      map[blob.VolumeID][]*stray{},
 		troubled:    map[blob.VolumeID]Trouble{},
 
-		stalePlacements: map[blob.VolumeID]struct{}{},
-		wasteful:        map[blob.VolumeID]struct{}{},
-		advanced:        map[blob.VolumeID]struct{}{},
-		absent:          map[string]Absence{}, lastDisks: map[string][]wire.Disk{},
+		wasteful: map[blob.VolumeID]struct{}{},
+		advanced: map[blob.VolumeID]struct{}{},
+		absent:   map[string]Absence{}, lastDisks: map[string][]wire.Disk{},
 		draining: map[string]bool{},
 		layouts:  map[LayoutKey]*layout{},
 	}

@@ -127,7 +127,6 @@ func (t *Tree) settleState(v *volume) {
 	}
 	t.noteTrouble(v, v.findTrouble())
 	t.noteGarbage(v)
-	t.notePlacements(v)
 }
 
 // withdraw makes a volume unwritable for the time of a change to its copies; settleState ends it.
@@ -149,7 +148,6 @@ func (t *Tree) newVolume(id blob.VolumeID, key LayoutKey) *volume {
 func (t *Tree) dropVolume(v *volume) {
 	delete(t.volumes, v.id)
 	delete(t.mortal, v.id)
-	delete(t.stalePlacements, v.id)
 	delete(t.advanced, v.id)
 	delete(v.layout.syncing, v)
 	t.noteTrouble(v, Healthy)
