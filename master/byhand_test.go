@@ -201,7 +201,7 @@ func TestWipedMasterKeepsToEpochs(t *testing.T) {
 	b.beat(true)
 	f.pass(3*f.cfg.Pulse, b, c)
 	f.m.leadership.Latest().Reconcile.SettleStrays() // also after it was told of the new epoch
-	if r := f.record(6); len(r.Members) != 1 || f.m.leadership.Latest().Repair.Copies.Of(6) != nil {
+	if r := f.record(6); len(r.Members) != 1 || f.m.leadership.Latest().Redundancy.TransferOf(6) != nil {
 		t.Fatalf("%+v", r)
 	}
 }

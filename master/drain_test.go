@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/state"
 )
 
@@ -74,4 +75,38 @@ func TestNewDiskDoesNotInheritADrain(t *testing.T) {
 	f.get("/dir/assign").want(t, 404, "No free volumes left!")
 	restart("new", 0)
 	f.assign("?dataNode=" + d.url)
+}
+
+func TestDrainOfAMachine(t *testing.T) {
+	f := start(t, nil)
+	all := slices.Concat(f.machine("a", 2, 0), f.machine("b", 2, 0))
+	f.get("/vol/grow?replication=001&count=4").want(t, 200, "")
+	f.post("/server/drain?machine=x").want(t, 404, "weed status lists the machines")
+	f.post("/server/drain?machine=127.0.0.1").want(t, 409, "stands for 2 machines")
+	f.post("/server/drain?machine=a&server="+all[2].url).want(t, 406, "either server or machine")
+	for _, route := range []string{"/server/drain", "/server/drain/check"} {
+		f.post(route+"?machine=a").want(t, 409, "one machine may hold only 1")
+	}
+	all = append(all, f.machine("c", 2, 0)...)
+	f.post("/server/drain/check?machine=a").want(t, 200, `"draining":false,"left":4`)
+	f.expect("nothing to be drained", len(f.m.node.Machine.View().Draining()) == 0)
+	made := all[0].made() + all[1].made()
+	f.post("/server/drain?machine=a").want(t, 200, `"draining":true`)
+	f.pulses(4, all...)
+	f.post("/server/drain?machine=a").want(t, 200, `"left":0`)
+	f.expect("each copy to move once", all[0].made()+all[1].made() == made && all[0].holds()+all[1].holds() == 0 && all[4].made()+all[5].made() == 4)
+	f.post("/server/drain?machine=a&undo=true").want(t, 200, `"draining":false`)
+	f.expect("the drain to be over", len(f.m.node.Machine.View().Draining()) == 0)
+}
+
+// The comparison just before the deletion finds records that only the old copy has.
+func TestMoveKeepsACopyThatIsAhead(t *testing.T) {
+	f := start(t, nil)
+	a, b, others := paired(f, 1)
+	a.locked(func() { a.verdict = wire.OrphanAhead })
+	order := "/vol/move?volumeId=1&from=" + b.url + "&to=" + others[0].url
+	f.post(order).want(t, 200, "")
+	f.pulses(3, a, b, others[0])
+	f.post(order).want(t, 500, "acknowledged writes that the volume lacks")
+	f.expect("the old copy to stay", b.holds() == 1)
 }

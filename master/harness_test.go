@@ -213,6 +213,7 @@ type volumeServer struct {
 
 	followed bool               // see wire.ReplicationStatus
 	verdict  wire.OrphanVerdict // on all orphan replicas
+	shards   []wire.Shard
 }
 
 // incarnations are far apart, because a test counts up from one for each restart.
@@ -398,6 +399,8 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer(200, wire.ReplicationStatus{VolumeConfig: v.configs[uint32(id)], Followed: v.followed})
 	case wire.PathOrphanCompare:
 		answer(200, wire.OrphanStatus{Verdict: v.verdict})
+	case wire.PathShards:
+		answer(200, wire.Shards{Hash: v.hb.Shards, Feeds: true, Shards: v.shards})
 	case wire.PathVolumeReport:
 		answer(404, wire.Error{Error: "tests send the heartbeats"})
 	case wire.PathVolumeCopies:

@@ -7,9 +7,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"weed/internal/wire"
-	"weed/master/internal/erasure"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
+	"weed/master/internal/redundancy"
 	"weed/topology"
 )
 
@@ -63,33 +63,11 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.N
 		}
 		return broken
 	})
-	gauge("copyings", "Copies of volumes that are being created or are catching up.", func() float64 {
-		if t := ls.Latest(); t != nil {
-			return float64(len(t.Repair.InProgress()))
-		}
-		return 0
-	})
 	sum("volumes", "Volumes that are known to this leader.", func(c topology.Counts) int { return c.Volumes })
 	sum("volume_copies", "Copies of volumes that are known to this leader.", func(c topology.Counts) int { return c.Copies })
 	sum("slots", "Volume slots of all servers.", func(c topology.Counts) int { return c.Max })
 	sum("free_slots", "Volume slots that are free.", func(c topology.Counts) int { return c.Free })
-	coded := func(name, help string, count func(*erasure.Controller) int) {
-		gauge(name, help, func() float64 {
-			if t := ls.Latest(); t != nil {
-				return float64(count(t.Erasure))
-			}
-			return 0
-		})
-	}
-	coded("coded_volumes", "Volumes that have shards.", (*erasure.Controller).CountCoded)
-	coded("missing_shards", "Shards that are missing, damaged, or on a server that is down.", func(c *erasure.Controller) int {
-		shards, _ := c.CountLosses()
-		return shards
-	})
-	coded("unreadable_coded_volumes", "Volumes that have too few shards, so that some of their blobs can't be read.", func(c *erasure.Controller) int {
-		_, volumes := c.CountLosses()
-		return volumes
-	})
+	add(outlookMetrics{ls})
 	for trouble, name := range topology.Troubles {
 		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_troubled_volumes",
 			Help:        "Degraded volumes. Volumes that are away or unsynced can't be read.",
@@ -100,12 +78,6 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.N
 			return 0
 		}))
 	}
-	gauge("orphans_with_records", "Volumes that lack acknowledged records which an orphan replica has.", func() float64 {
-		if t := ls.Latest(); t != nil {
-			return float64(len(t.Repair.Orphans.Lacking()))
-		}
-		return 0
-	})
 	for _, kind := range []string{wire.StoreMissing, wire.StoreDifferent, wire.StoreShared, wire.StoreOneCopy, wire.StoreDegraded} {
 		add(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "weed_master_store_warning",
 			Help:        "1 while this leader has a warning of this kind about metadata stores, else 0.",
@@ -128,4 +100,27 @@ func newMetrics(registry *prometheus.Registry, ls *leadership.Watcher, n *node.N
 		ReadBytes:  counter("heartbeat_bytes_total", "Bytes of heartbeats that were decoded."),
 	}
 	return s, errors.Join(errs...)
+}
+
+// outlookMetrics shows the figures of the planner, which one pass over its outlooks gives.
+type outlookMetrics struct{ ls *leadership.Watcher }
+
+func (m outlookMetrics) Describe(out chan<- *prometheus.Desc) { prometheus.DescribeByCollect(m, out) }
+
+func (m outlookMetrics) Collect(out chan<- prometheus.Metric) {
+	var s redundancy.Summary
+	coded := 0
+	if t := m.ls.Latest(); t != nil {
+		s, coded = t.Redundancy.Summary(), t.Redundancy.CountCoded()
+	}
+	show := func(name, help string, kind prometheus.ValueType, value int) {
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("weed_master_"+name, help, nil, nil), kind, float64(value))
+	}
+	gauge := func(name, help string, value int) { show(name, help, prometheus.GaugeValue, value) }
+	gauge("copyings", "Copies of volumes that are being created or are catching up.", len(s.Transfers))
+	gauge("coded_volumes", "Volumes that have shards.", coded)
+	gauge("missing_shards", "Shards that are missing, damaged, or on a server that is down.", s.MissingShards)
+	gauge("unreadable_coded_volumes", "Volumes that have too few shards, so that some of their blobs can't be read.", s.Unreadable)
+	gauge("orphans_with_records", "Volumes that lack acknowledged records which an orphan replica has.", s.Behind)
+	show("decisions_total", "Decisions of this leader on the copies and shards of a volume.", prometheus.CounterValue, s.Decisions)
 }

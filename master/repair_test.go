@@ -8,10 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/wire"
-	"weed/master/internal/httpapi"
-	"weed/master/internal/repair"
+	"weed/master/internal/plan"
+	"weed/master/internal/redundancy"
 	"weed/master/state"
 )
 
@@ -182,8 +183,8 @@ func TestStalledRepairGoesElsewhere(t *testing.T) {
 		first, second = second, first
 	}
 	f.expect("the repair to begin", first.holds() == 1)
-	f.pass(repair.StallTimeout, a, first, second)
-	f.expect("it to be given up", f.m.leadership.Latest().Repair.Copies.Avoids(1, state.ServerID(first.url), f.clock.Now()))
+	f.pass(plan.StallTimeout, a, first, second)
+	f.expect("it to be given up", first.holds() == 0 && second.holds() == 1)
 	a.locked(func() { a.stuck = false })
 	f.pulses(2, a, first, second)
 	f.expect("another server to get the copy", slices.Equal(f.membersOf(1), urlsOf(a, second)) && first.holds() == 0)
@@ -198,8 +199,8 @@ func TestDeadServerGetsNoCopies(t *testing.T) {
 	a.beat(false)
 	lead := f.m.leadership.Latest()
 	lead.Reconcile.SettleStrays()
-	if c := lead.Repair.Copies.Of(1); c != nil {
-		t.Fatalf("a copying has begun: %+v", c.Progress())
+	if c := lead.Redundancy.TransferOf(1); c != nil {
+		t.Fatalf("a copying has begun: %+v", c)
 	}
 	f.pass(21*time.Second, a, others[0])
 	f.expect("the repair", slices.Equal(f.membersOf(1), urlsOf(a, others[0])))
@@ -213,11 +214,11 @@ func TestRepairWhileACopyWasToComeBack(t *testing.T) {
 	a.drop(1, b.url)
 	a.beat(false)
 	b.beat(false)
-	c := f.m.leadership.Latest().Repair.Copies.Of(1)
-	f.expect("the copy to be taken back", c != nil && c.Why == repair.ForReturn && c.To == state.ServerID(b.url))
-	f.pass(repair.StallTimeout/2, a, others[0])
-	c = f.m.leadership.Latest().Repair.Copies.Of(1)
-	f.expect("it to be given up", c == nil || c.Why == repair.ForRepair)
+	c := f.m.leadership.Latest().Redundancy.TransferOf(1)
+	f.expect("the copy to be taken back", c != nil && c.Why == plan.ForReturn && c.To == b.url)
+	f.pass(plan.StallTimeout/2, a, others[0])
+	c = f.m.leadership.Latest().Redundancy.TransferOf(1)
+	f.expect("it to be given up", c == nil || c.Why == plan.ForRepair)
 	a.locked(func() { a.stuck = false })
 	f.awaits(1, []*volumeServer{a, others[0]})
 }
@@ -265,15 +266,18 @@ func TestRepairsAreBoundedAndOrdered(t *testing.T) {
 	}
 	f.pass(2*time.Minute, up...)
 	lead := f.m.leadership.Latest()
-	f.expect("the repairs to begin", lead.Repair.Copies.Count() == repair.FewestUnits/repair.CopyUnits)
+	f.expect("the repairs to begin", len(lead.Redundancy.Summary().Transfers) == plan.FewestUnits/plan.CopyUnits)
 	f.pass(time.Minute, up...)
-	open := lead.Repair.Copies.All()
+	open := lead.Redundancy.Summary().Transfers
 	for _, v := range up {
-		if server := state.ServerID(v.url); lead.Repair.Copies.Busy(server, 0) {
+		uninvolved := func(c redundancy.Progress) bool {
+			return c.To != v.url && string(f.record(c.VolumeID).Primary) != v.url
+		}
+		if len(slices.DeleteFunc(slices.Clone(open), uninvolved)) > 2 {
 			t.Errorf("%s has more to do than it should", v.url)
 		}
 	}
-	if len(open) != repair.FewestUnits/repair.CopyUnits || !slices.ContainsFunc(open, func(c *repair.Job) bool { return c.ID == 11 }) {
+	if len(open) != plan.FewestUnits/plan.CopyUnits || !slices.ContainsFunc(open, func(c redundancy.Progress) bool { return c.VolumeID == 11 }) {
 		t.Fatalf("%d copyings, the most endangered volume not among them: %v", len(open), open)
 	}
 	work := func() []wire.Work {
@@ -387,7 +391,7 @@ func TestDrain(t *testing.T) {
 	}
 	c := f.joined("dc1", "r1", 20)
 	up := []*volumeServer{a, b, c}
-	var report repair.DrainReport
+	var report redundancy.DrainReport
 	f.post(order).want(t, 200, "").into(t, &report)
 	if !report.Draining || report.Left == 0 {
 		t.Fatalf("%+v", report)
@@ -397,7 +401,7 @@ func TestDrain(t *testing.T) {
 		t.Fatal(to)
 	}
 	f.pulses(2, up...)
-	report = repair.DrainReport{}
+	report = redundancy.DrainReport{}
 	f.post(order).want(t, 200, "").into(t, &report)
 	f.expect("the server to be empty", report.Left == 0 && len(report.Moving) == 0 && report.Strays == 0)
 	if a.holds() != 0 {
@@ -419,10 +423,10 @@ func TestBalance(t *testing.T) {
 	f.get("/vol/grow?count=6").want(t, 200, "")
 	f.get("/vol/balance").want(t, 200, `{"moves":[]}`)
 	f.joined("dc1", "r1", 20)
-	var plan struct{ Moves []httpapi.PlannedMove }
-	f.get("/vol/balance").want(t, 200, "").into(t, &plan)
-	if len(plan.Moves) != 3 || plan.Moves[0].From != a.url {
-		t.Fatalf("%+v", plan)
+	var got struct{ Moves []client.Move }
+	f.get("/vol/balance").want(t, 200, "").into(t, &got)
+	if len(got.Moves) != 3 || got.Moves[0].From != a.url {
+		t.Fatalf("%+v", got)
 	}
 	f.post("/vol/balance").want(t, 405, "")
 }

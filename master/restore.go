@@ -11,9 +11,9 @@ import (
 	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/async"
-	"weed/master/internal/erasure"
 	"weed/master/internal/node"
 	"weed/master/internal/recovery"
+	"weed/master/internal/redundancy"
 	"weed/master/internal/stores"
 	"weed/master/state"
 	"weed/raftstore"
@@ -39,7 +39,7 @@ func Restore(ctx context.Context, mdir string, old *wire.Records, keys []wire.S3
 	_, keyErr := state.Do(ctx, raft, state.RaiseKeys(key))
 	_, volumeErr := state.Do(ctx, raft, state.RaiseVolumeID(id))
 	// The policies of single volumes have no place yet: the master learns of the volumes at its first start.
-	policies, policyErr := erasure.RestoreCommands(old.Erasure)
+	policies, policyErr := redundancy.RestoreCommands(old.Erasure)
 	err = errors.Join(idErr, keyErr, volumeErr, policyErr)
 	for i := 0; i < len(policies) && err == nil; i++ {
 		_, err = state.Do(ctx, raft, policies[i])

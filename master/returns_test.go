@@ -63,5 +63,5 @@ func TestReturnedServerLeadsItsShare(t *testing.T) {
 			leads++
 		}
 	}
-	f.expect("each server to lead three volumes", leads == 3 && len(f.writables()) == 6 && f.m.leadership.Latest().Repair.Copies.Count() == 0)
+	f.expect("each server to lead three volumes", leads == 3 && len(f.writables()) == 6 && len(f.m.leadership.Latest().Redundancy.Summary().Transfers) == 0)
 }

@@ -98,23 +98,24 @@ var floors = []floor{
 	// The parts of a master, from the bottom up.
 	masterPart("async/...", "async"),
 	masterPart("node", "async"),
+	masterPart("plan", "node"),
 	masterPart("keylease", "async", "node"),
 	masterPart("term/...", "async/...", "node", "term"),
 	controller("recovery", "keylease"),
 	controller("cleanup"),
 	controller("groups"),
-	controller("vacuum"),
+	controller("compaction"),
 	controller("stores"),
-	controller("health", "recovery"),
-	controller("repair", "groups"),
-	controller("erasure", "recovery", "repair", "vacuum"),
-	controller("survive", "recovery", "erasure"),
-	controller("reconcile", "recovery", "cleanup", "repair"),
+	controller("redundancy", "recovery", "groups", "compaction"),
+	controller("vacuum", "compaction", "redundancy"),
+	controller("health", "recovery", "redundancy"),
+	controller("survive", "recovery", "redundancy"),
+	controller("reconcile", "recovery", "cleanup", "redundancy"),
 	controller("allocate", "keylease", "recovery", "cleanup"),
 	controller("submit", "allocate"),
-	controller("registry", "keylease", "recovery", "groups", "repair", "reconcile", "allocate", "erasure"),
-	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "repair", "reconcile", "allocate", "submit", "registry", "stores",
-		"erasure", "survive"),
+	controller("registry", "keylease", "recovery", "groups", "redundancy", "reconcile", "allocate"),
+	controller("leadership", "keylease", "recovery", "cleanup", "groups", "vacuum", "health", "redundancy", "reconcile", "allocate", "submit", "registry", "stores",
+		"survive"),
 	{packages: "master/...", may: []string{"master/...", "topology/...", "raftstore/...", "client/...", "internal/..."}},
 
 	// The parts of a volume server, from the bottom up.
@@ -216,7 +217,7 @@ func s3Handlers(name string, uses ...string) floor {
 
 // controller is masterPart for a package that works within a term.
 func controller(name string, uses ...string) floor {
-	f := masterPart(name, append(uses, "async", "node", "term")...)
+	f := masterPart(name, append(uses, "async", "node", "plan", "term")...)
 	f.tests = []string{"master/internal/term/termtest"}
 	return f
 }
@@ -381,8 +382,8 @@ func TestFloorsFindWhatIsBroken(t *testing.T) {
 		{"replication/a.go", "weed/storage", "may not import"},
 		{"replication/a.go", "net", "pure code"},
 		{"replica/a.go", "weed/storage", ""},
-		{"master/internal/repair/a.go", "weed/master/internal/groups", ""},
-		{"master/internal/repair/a.go", "weed/master/internal/reconcile", "may not import"},
+		{"master/internal/redundancy/a.go", "weed/master/internal/groups", ""},
+		{"master/internal/redundancy/a.go", "weed/master/internal/reconcile", "may not import"},
 		{"master/internal/term/a.go", "weed/master/internal/vacuum", "may not import"},
 		{"master/internal/vacuum/a_test.go", "weed/master/internal/httpapi", "may not import"},
 		{"replica/a.go", "weed/volume", "may not import"},

@@ -21,10 +21,11 @@ const (
 	WorkDrain    WorkKind = "drain"  // of volume servers
 	WorkEncoding WorkKind = "encoding"
 	WorkVacuum   WorkKind = "vacuum"
+	WorkBalance  WorkKind = "balance" // of shards
 	WorkScrub    WorkKind = "scrub"
 )
 
-// Work is what is left of one kind of background work. Repairs and drains count the bytes to write. The other kinds count the size of
+// Work is what is left of one kind of background work. Repairs, drains and the balance count the bytes to write. The other kinds count the size of
 // the volumes that wait.
 type Work struct {
 	Kind      WorkKind `json:"kind"`

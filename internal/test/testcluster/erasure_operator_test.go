@@ -73,10 +73,14 @@ func (o *erasureOperator) assignedVolume() string {
 }
 
 func newErasureOperator(t *testing.T, servers int, flags ...string) *erasureOperator {
+	return startErasureOperator(t, servers, flags, nil)
+}
+
+func startErasureOperator(t *testing.T, servers int, masterFlags, volumeFlags []string) *erasureOperator {
 	c := testcluster.New(t)
-	master := c.StartMaster(flags...)
+	master := c.StartMaster(masterFlags...)
 	for range servers {
-		c.StartVolume()
+		c.StartVolume(volumeFlags...)
 	}
 	cl, err := client.New(client.Config{Masters: []string{master.Addr}})
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weed/client"
@@ -64,10 +65,19 @@ func (o *erasureOperator) logAndShardBytes() (sum int64) {
 	return sum
 }
 
+// halfOfFreeSpace returns the flag with which a volume server may use only half of the free space.
+func halfOfFreeSpace(t *testing.T) string {
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(t.TempDir(), &fs); err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("-minFreeSpacePercent=%.2f", 50*float64(fs.Bavail)/float64(fs.Blocks))
+}
+
 // TestErasureInTheShell encodes a volume, balances its shards, loses too many of them, and gives up the lost blobs.
 func TestErasureInTheShell(t *testing.T) {
 	t.Parallel()
-	o := newErasureOperator(t, 3)
+	o := startErasureOperator(t, 3, nil, []string{halfOfFreeSpace(t)})
 	gateway := testcluster.FreeAddr(t)
 	filer := o.c.StartFiler("-collection=cold", "-s3", "-s3.port="+portIn(gateway), "-s3.config="+s3Config(t))
 	o.filer = filer.Addr
@@ -97,7 +107,7 @@ func TestErasureInTheShell(t *testing.T) {
 	}
 
 	t.Log("a much larger server gets one shard, and no more")
-	large := o.c.StartVolume("-max=100000")
+	large := o.c.StartVolume("-minFreeSpacePercent=0")
 	testcluster.WaitFor(t, "a move is planned", func() error {
 		if moves, err := o.client.PlanShardBalance(t.Context()); len(moves) != 1 || moves[0].To != large.Addr {
 			return fmt.Errorf("%+v, %w", moves, err)

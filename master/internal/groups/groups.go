@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"iter"
 	"sync"
 
 	"weed/internal/blob"
@@ -11,9 +10,8 @@ import (
 
 // Controller proposes through Raft the changes of members that volume servers request.
 type Controller struct {
-	term    *term.Term
-	swaps   swaps
-	changed func(iter.Seq[blob.VolumeID]) // see Start
+	term  *term.Term
+	swaps swaps
 
 	mu     sync.Mutex
 	vetoed map[blob.VolumeID]state.ServerID
@@ -24,8 +22,5 @@ func New(t *term.Term) *Controller {
 	return &Controller{term: t, swaps: swaps{due: make(chan struct{}, 1)}, vetoed: map[blob.VolumeID]state.ServerID{}}
 }
 
-// Start proposes changes until the term ends. It calls changed with the volumes of each proposal.
-func (g *Controller) Start(changed func(iter.Seq[blob.VolumeID])) {
-	g.changed = changed
-	g.term.Jobs.Start(g.carryOutSwaps)
-}
+// Start proposes changes until the term ends.
+func (g *Controller) Start() { g.term.Jobs.Start(g.carryOutSwaps) }

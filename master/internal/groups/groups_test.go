@@ -1,7 +1,6 @@
 package groups
 
 import (
-	"iter"
 	"sync"
 	"testing"
 
@@ -18,7 +17,7 @@ func TestConfiguresShareEntries(t *testing.T) {
 	const volumes = 200
 	f.Volumes(volumes, a, b)
 	g := New(f.Term)
-	g.Start(func(iter.Seq[blob.VolumeID]) {})
+	g.Start()
 	g.swaps.proposing.Lock() // as while an entry is on its way
 	goOn := sync.OnceFunc(g.swaps.proposing.Unlock)
 	defer goOn()

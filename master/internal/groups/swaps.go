@@ -102,7 +102,6 @@ func (g *Controller) proposeSwaps(some []*Swap) {
 	}
 	outcomes, err := node.Propose(g.term.Ctx, g.term.Store, state.Reconfigure(changes))
 	g.term.Records.Sync(ids...)
-	g.changed(slices.Values(ids))
 	won := 0
 	for i, s := range sent {
 		if s.err = err; err == nil {

@@ -9,7 +9,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/node"
-	"weed/master/internal/term"
+	"weed/master/internal/plan"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -24,7 +24,7 @@ var remedies = map[wire.ReadOnlyCauses]string{
 }
 
 // ReasonOf says in one line why a volume is degraded, and what helps. It returns "" for a healthy volume. The text does not name the volume,
-// so that all volumes of a failed server share one reason. The repair controller's Outlook says what the masters do by themselves.
+// so that all volumes of a failed server share one reason. The runner's Doing says what the masters do by themselves.
 func (h *Controller) ReasonOf(v *state.Volume) string { return h.diagnose(v).Reason }
 
 // diagnose returns the reason with its kind and its servers. Older tools match words of the reason: see wire.Diagnosis.OrWords.
@@ -34,11 +34,11 @@ func (h *Controller) diagnose(v *state.Volume) wire.Diagnosis {
 	}
 	copies := h.whyCopies(v)
 	// The remedy also ends the lack of a copy. But a log that has lost its end takes no records.
-	if ahead := h.term.AddressesOf(h.orphans.Ahead(v.ID)); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) && !h.term.LostEnd(v) {
+	if ahead := h.term.AddressesOf(h.runner.Ahead(v.ID)); len(ahead) > 0 && !h.term.Tree.Unreadable(v.ID) && !h.term.LostEnd(v) {
 		copies = diagnosisf(wire.TroubleLacksWrites, ahead, "it lacks acknowledged writes that only the orphan replica on %s has, so some blobs can't be read: "+
 			"keep that server running, and volume.reclaim brings them back", strings.Join(ahead, ", "))
 	}
-	return h.coder.Diagnose(v.ID).And(copies)
+	return h.runner.Diagnose(v.ID).And(copies)
 }
 
 func diagnosisf(kind wire.TroubleKind, servers []string, format string, args ...any) wire.Diagnosis {
@@ -48,13 +48,13 @@ func diagnosisf(kind wire.TroubleKind, servers []string, format string, args ...
 // OnlyWarns reports whether a volume with a reason takes blobs all the same.
 func (h *Controller) OnlyWarns(v *state.Volume) bool {
 	trouble := h.term.Tree.TroubleOf(v.ID)
-	warning := trouble == topology.Older && v.Copies() == 1 || trouble == topology.Healthy && len(h.orphans.Ahead(v.ID)) > 0
+	warning := trouble == topology.Older && v.Copies() == 1 || trouble == topology.Healthy && len(h.runner.Ahead(v.ID)) > 0
 	return warning && !h.term.Tree.Blocked(v.ID)
 }
 
 // degraded returns the volumes that may have a reason, in order.
 func (h *Controller) degraded() []blob.VolumeID {
-	ids := slices.Concat(h.coder.Degraded(), h.orphans.Lacking())
+	ids := h.runner.Summary().Degraded
 	for _, one := range h.term.Tree.Troubled() {
 		ids = append(ids, one.ID)
 	}
@@ -162,8 +162,8 @@ func (h *Controller) whyAway(v *state.Volume) wire.Diagnosis {
 	} else if len(without) > 0 {
 		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it, restore the volume from a backup, or give it up with volume.forget", strings.Join(without, ", ")))
 	}
-	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
-		at := term.Best(orphans).At.URL
+	if orphans := plan.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
+		at := plan.Best(orphans).At.URL
 		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at))
 	}
 	return wire.Diagnosis{Kind: wire.TroubleAway, Servers: slices.Concat(away, without), Reason: strings.Join(parts, "; ")}
@@ -235,8 +235,8 @@ func (h *Controller) helpWithLostEnd(v *state.Volume) string {
 		return "no copy is complete, so none is served. Stop the server with the longest copy, and save its blobs with weed export"
 	}
 	const lost = "blobs that were written there return an error. "
-	if orphans := term.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
-		return lost + "Restart the server without these files, and volume.adopt -volumeId=ID -server=" + term.Best(orphans).At.URL +
+	if orphans := plan.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
+		return lost + "Restart the server without these files, and volume.adopt -volumeId=ID -server=" + plan.Best(orphans).At.URL +
 			" accepts a copy that may be older"
 	}
 	return lost + "Bring its files back from a backup, or volume.export saves the others"
@@ -247,8 +247,8 @@ const removeOrphan = "volume.reclaim takes over what only this copy has, and rem
 
 // WhyStray says why a copy is an orphan replica. v is nil if the volume has no record.
 func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state.ServerID) string {
-	layout, ok := term.RecordLayout(info)
-	server, verdict := h.term.AddressOf(name), h.orphans.VerdictOf(blob.VolumeID(info.ID), name)
+	layout, ok := plan.RecordLayout(info)
+	server, verdict := h.term.AddressOf(name), h.runner.VerdictOf(blob.VolumeID(info.ID), name)
 	switch {
 	case v == nil && h.term.Machine.View().Removed(blob.VolumeID(info.ID)):
 		return "its volume was deleted: volume.reclaim ID deletes this copy, too. If the volume was given up as lost, or the copy comes from " +
@@ -261,11 +261,11 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state
 		return "another volume has its id: give its files an id that is free, and restart the server"
 	case verdict == wire.OrphanAhead:
 		return "it has acknowledged writes that its volume lacks, so do not remove it: volume.reclaim brings them back"
-	case term.Newer(info, v):
+	case plan.Newer(info, v):
 		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volumeId=ID -server=%s if they have lost their state", server)
 	case len(v.Members) < v.Copies():
 		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volumeId=ID -server=%s adds this copy", server)
-	case v.Copies() > 1 && info.CopyEpoch == 0 && term.NeverMember(info):
+	case v.Copies() > 1 && info.CopyEpoch == 0 && plan.NeverMember(info):
 		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
 			"volume.move -volumeId=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeOrphan)
 	case verdict == wire.OrphanUnrelated:

@@ -50,7 +50,7 @@ func (h blobRoutes) serveAssign(ctx *fasthttp.RequestCtx) {
 
 // appendLimits appends the fields MostBytes and BytesPerSecond of client.Assignment, if they limit anything.
 func (h blobRoutes) appendLimits(b []byte, target *topology.Target) []byte {
-	pace := h.Erasure.Freeing.Pace()
+	pace := h.Redundancy.Freeing.Pace()
 	if most := h.Allocate.RangeBytes(target, pace); most > 0 {
 		b = strconv.AppendInt(append(b, `,"mostBytes":`...), most, 10)
 	}
@@ -62,7 +62,7 @@ func (h blobRoutes) appendLimits(b []byte, target *topology.Target) []byte {
 
 // orSlowDown replaces the error of a write that has found no space, if erasure coding is about to free some.
 func (h blobRoutes) orSlowDown(err error) error {
-	if err == nil || !h.Erasure.Freeing.Expected() {
+	if err == nil || !h.Redundancy.Freeing.Expected() {
 		return err
 	}
 	for _, kind := range []error{topology.ErrNoFreeSlots, topology.ErrCannotPlace, topology.ErrNoWritable, node.ErrOrder, node.ErrDiskFull} {

@@ -5,15 +5,15 @@ import (
 
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
-	"weed/master/internal/erasure"
+	"weed/master/internal/redundancy"
 )
 
 // serveRecords answers wire.PathRecords.
 func (h internalRoutes) serveRecords(ctx *fasthttp.RequestCtx) {
 	m := h.Term.Machine
 	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Records{Cluster: h.Term.ClusterID().String(), LastKey: uint64(m.LastKey()),
-		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records(), Erasure: erasure.Saved(m.View()),
-		Survive: h.Term.Losses(), Replication: h.Term.DefaultPlacement().String(), Raised: erasure.Raised(m.View()),
+		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records(), Erasure: redundancy.Saved(m.View()),
+		Survive: h.Term.Losses(), Replication: h.Term.DefaultPlacement().String(), Raised: redundancy.Raised(m.View()),
 		Clock: h.Term.Clocks.Reading(h.Term.Now())})
 }
 
@@ -28,7 +28,7 @@ func (h internalRoutes) serveRecordsRestore(ctx *fasthttp.RequestCtx) {
 		err = h.api.leadership.Stores.Restore(old.Stores)
 	}
 	if err == nil && old.Erasure != nil {
-		err = h.Erasure.Restore(old.Erasure)
+		err = h.Redundancy.Restore(old.Erasure)
 	}
 	if err != nil {
 		h.api.fail(ctx, err)

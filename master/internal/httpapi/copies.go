@@ -85,7 +85,7 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, fmt.Errorf("collection %q %w", *r.collection, node.ErrNotFound))
 		return
 	}
-	plan, err := h.Erasure.ChangeReplication(volumes, r.to, r.dry)
+	plan, err := h.Redundancy.ChangeReplication(volumes, r.to, r.dry)
 	if err != nil {
 		h.api.fail(ctx, err)
 		return
@@ -101,10 +101,10 @@ func (h statusRoutes) serveCopiesStatus(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, err)
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Repair.Changes.Backlog(r.isUnderWay))
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.Changes(r.isUnderWay))
 }
 
 // serveReplicateAll answers POST /vol/replicate/all: all missing copies are to be made now.
 func (h adminRoutes) serveReplicateAll(ctx *fasthttp.RequestCtx) {
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Repair.RepairAll(h.Health.ReasonOf))
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.RepairAll(h.Health.ReasonOf))
 }

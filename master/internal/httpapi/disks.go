@@ -73,7 +73,7 @@ func (h adminRoutes) serveDiskCommand(ctx *fasthttp.RequestCtx) {
 	switch {
 	case err == nil:
 		if command.Op == wire.DiskReplace || command.Op == wire.DiskForget { // the copies will not come back
-			h.Repair.RepairAll(h.Health.ReasonOf)
+			h.Redundancy.RepairAll(h.Health.ReasonOf)
 		}
 		httpx.JSON(ctx, fasthttp.StatusOK, &answer)
 	case h.Term.Ctx.Err() != nil: // as when this master's own directory was on that disk. The client asks the next leader
@@ -95,7 +95,7 @@ func (h adminRoutes) hasOwnDisks(machine string) bool {
 func (h adminRoutes) respondForMachine(ctx *fasthttp.RequestCtx, address string, command wire.DiskCommand, outcome wire.DiskOutcome) {
 	switch {
 	case outcome.Refusal == "": // it has replaced the disk, or given it up
-		h.Repair.RepairAll(h.Health.ReasonOf)
+		h.Redundancy.RepairAll(h.Health.ReasonOf)
 		httpx.JSON(ctx, fasthttp.StatusOK, &wire.DiskAnswer{Done: true, Same: outcome.Same, Disk: wire.Disk{Dir: command.Dir}})
 	case h.Term.Ctx.Err() != nil: // the machine reports to the next leader, and the client asks there
 		h.api.fail(ctx, node.ErrNoLeader)

@@ -26,7 +26,7 @@ func (h statusRoutes) serveErasure(ctx *fasthttp.RequestCtx) {
 			return
 		}
 	}
-	status := h.Erasure.Status(id, only)
+	status := h.Redundancy.Status(id, only)
 	if only && len(status.Volumes) == 0 {
 		h.api.fail(ctx, fmt.Errorf("volume %d %w", id, node.ErrNotFound))
 		return
@@ -51,17 +51,17 @@ func (h adminRoutes) serveErasureSet(ctx *fasthttp.RequestCtx) {
 		if !ok {
 			return
 		}
-		id, err = v.ID, h.Erasure.SetWish(v, policy)
+		id, err = v.ID, h.Redundancy.SetWish(v, policy)
 	default:
 		if err = blob.CheckCollection(collections[0]); err == nil {
-			err = h.Erasure.SetPolicy(collections[0], policy, h.Term.DefaultPlacement())
+			err = h.Redundancy.SetPolicy(collections[0], policy)
 		}
 	}
 	if err != nil {
 		h.api.fail(ctx, err)
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Erasure.Status(id, true))
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.Status(id, true))
 }
 
 // serveErasureMove answers POST /vol/erasure/move: it moves a shard to another server. The client repeats it like /vol/move.
@@ -76,7 +76,7 @@ func (h adminRoutes) serveErasureMove(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters shard and to are needed: the number of a shard, and the host:port of a server")
 		return
 	}
-	progress, err := h.Erasure.Move(v.ID, number, to)
+	progress, err := h.Redundancy.MoveShard(v.ID, number, to)
 	if err != nil {
 		h.api.fail(ctx, err)
 		return

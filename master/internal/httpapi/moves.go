@@ -10,7 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/master/internal/node"
-	"weed/master/internal/repair"
+	"weed/master/internal/redundancy"
 	"weed/master/state"
 )
 
@@ -28,7 +28,7 @@ func (h adminRoutes) serveMove(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters from and to are needed: the host:port of two servers")
 		return
 	}
-	h.answerJob(ctx, v.ID, from, to, func() (bool, error) { return h.Repair.Move(v, from, to) })
+	h.answerJob(ctx, v.ID, from, to, func() (bool, error) { return h.Redundancy.MoveCopy(v.ID, from, to) })
 }
 
 // serveReplicate answers POST /vol/replicate: it creates a missing copy of a volume now.
@@ -38,7 +38,7 @@ func (h adminRoutes) serveReplicate(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	to := h.api.serverParam(ctx, "to")
-	h.answerJob(ctx, v.ID, "", to, func() (bool, error) { return h.Repair.Replicate(v, to) })
+	h.answerJob(ctx, v.ID, "", to, func() (bool, error) { return h.Redundancy.Repair(v.ID, to) })
 }
 
 // serveAdopt answers POST /vol/adopt: it turns an orphan replica into a member of its volume.
@@ -52,10 +52,10 @@ func (h adminRoutes) serveAdopt(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter server is missing: give the host:port of the server with the copy")
 		return
 	}
-	// A replication job whose source is lost must not hold this up. That job goes on from the adopted copy.
-	if h.Term.Deserted(v) && h.Repair.Copies.Of(v.ID) != nil {
+	// A transfer whose source is lost must not hold this up. That transfer goes on from the adopted copy.
+	if h.Term.Deserted(v) && h.Redundancy.TransferOf(v.ID) != nil {
 		done, err := h.Reconcile.AdoptStray(v, string(server))
-		h.answerProgress(ctx, repair.Progress{VolumeID: v.ID, To: h.Term.AddressOf(server), Done: done}, err)
+		h.answerProgress(ctx, redundancy.Progress{VolumeID: v.ID, To: h.Term.AddressOf(server), Done: done}, err)
 		return
 	}
 	h.answerJob(ctx, v.ID, "", server, func() (bool, error) { return h.Reconcile.AdoptStray(v, string(server)) })
@@ -69,7 +69,7 @@ func (h adminRoutes) serveReclaim(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters volumeId and server are needed: a volume, and the host:port of the server with its orphan replica")
 		return
 	}
-	p, err := h.Repair.Orphans.Reclaim(id, server)
+	p, err := h.Redundancy.Reclaim(id, server)
 	h.answerProgress(ctx, p, err)
 }
 
@@ -88,15 +88,15 @@ func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool)
 	return v, true
 }
 
-// answerJob reports the progress of a volume's replication job, and starts the job unless it is running. to may be "" for
+// answerJob reports the progress of a volume's transfer, and starts it unless it is running. to may be "" for
 // any server. A failure is reported once.
 func (h adminRoutes) answerJob(ctx *fasthttp.RequestCtx, id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) {
-	p, err := h.Repair.Follow(id, from, to, begin)
+	p, err := h.Redundancy.Follow(id, from, to, begin)
 	h.answerProgress(ctx, p, err)
 }
 
-func (h adminRoutes) answerProgress(ctx *fasthttp.RequestCtx, p repair.Progress, err error) {
-	var failed *repair.CopyError
+func (h adminRoutes) answerProgress(ctx *fasthttp.RequestCtx, p redundancy.Progress, err error) {
+	var failed *redundancy.CopyError
 	switch {
 	case errors.As(err, &failed):
 		httpx.Error(ctx, fasthttp.StatusInternalServerError, err.Error())
@@ -107,26 +107,12 @@ func (h adminRoutes) answerProgress(ctx *fasthttp.RequestCtx, p repair.Progress,
 	}
 }
 
-// maxMoves bounds the moves of one plan.
-const maxMoves = 10_000
-
-// PlannedMove is a move that /vol/balance recommends.
-type PlannedMove struct {
-	VolumeID blob.VolumeID `json:"volumeId"`
-	From     string        `json:"from"`
-	To       string        `json:"to"`
-}
-
-// serveBalance answers GET /vol/balance with the moves that would even out the slots. It does not start the moves.
+// serveBalance answers GET /vol/balance with the moves that an operator should make. It does not start the moves.
 func (h statusRoutes) serveBalance(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
 	if param(ctx, "shards") == "true" {
-		httpx.JSON(ctx, fasthttp.StatusOK, map[string][]client.ShardMove{"shardMoves": h.Erasure.Balance(maxMoves)})
+		httpx.JSON(ctx, fasthttp.StatusOK, map[string][]client.ShardMove{"shardMoves": h.Redundancy.ShardMoves()})
 		return
 	}
-	moves := []PlannedMove{}
-	for _, m := range h.Term.Tree.Balance(maxMoves) {
-		moves = append(moves, PlannedMove{m.ID, m.From, m.To})
-	}
-	httpx.JSON(ctx, fasthttp.StatusOK, map[string][]PlannedMove{"moves": moves})
+	httpx.JSON(ctx, fasthttp.StatusOK, map[string][]client.Move{"moves": h.Redundancy.CopyMoves()})
 }

@@ -68,7 +68,7 @@ func (h statusRoutes) report() treeReport {
 			center.Racks = append(center.Racks, rackReport{ID: s.Rack})
 		}
 		rack := &center.Racks[len(center.Racks)-1]
-		shards, shardBytes := h.Erasure.ShardsOn(state.ServerID(s.Name))
+		shards, shardBytes := h.Redundancy.ShardsOn(state.ServerID(s.Name))
 		rack.DataNodes = append(rack.DataNodes, nodeReport{URL: s.URL, PublicURL: s.PublicURL, Machine: s.Machine,
 			Max: s.Max, Free: s.Free, Volumes: len(s.Volumes), VolumeIDs: idRanges(s.Volumes), Shards: shards, ShardBytes: shardBytes})
 		for _, sum := range []struct{ max, free *int }{{&r.Max, &r.Free}, {&center.Max, &center.Free}, {&rack.Max, &rack.Free}} {
@@ -150,7 +150,7 @@ func (h statusRoutes) reportCopy(server string, info wire.VolumeInfo) CopyReport
 		return r
 	}
 	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, h.Term.AddressOf(v.Primary), h.Term.AddressesOf(v.Members), v.Copies()
-	r.Doing, r.Sealed = h.Repair.Outlook(v.ID), v.Coding().Sealed
+	r.Doing, r.Sealed = h.Redundancy.Doing(v.ID), v.Coding().Sealed
 	if slices.Contains(v.Members, state.ServerID(server)) && h.Term.Tree.Presence(v.ID, server).Holds {
 		r.State, r.Reason = v.State.String(), h.Health.ReasonOf(v)
 		r.Warns = r.Reason != "" && h.Health.OnlyWarns(v)
@@ -170,7 +170,7 @@ func (h statusRoutes) reportAway(v *state.Volume) CopyReport {
 				DiffDataCenterCount: int(p.DataCenters), DiffRackCount: int(p.Racks), SameRackCount: int(p.Servers),
 			}},
 		Epoch: v.Epoch, Primary: h.Term.AddressOf(v.Primary), Members: h.Term.AddressesOf(v.Members), State: v.State.String(), Copies: v.Copies(),
-		Doing: h.Repair.Outlook(v.ID), Reason: h.Health.ReasonOf(v), Sealed: v.Coding().Sealed,
+		Doing: h.Redundancy.Doing(v.ID), Reason: h.Health.ReasonOf(v), Sealed: v.Coding().Sealed,
 	}
 }
 

@@ -2,11 +2,13 @@ package httpapi
 
 import (
 	"fmt"
+	"net"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/http/httpx"
 	"weed/master/internal/node"
+	"weed/master/state"
 )
 
 // serveGiveUp answers POST /server/giveup: the operator declares that an awaited server is gone for good.
@@ -37,32 +39,57 @@ func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
 
 // serveDrain answers POST /server/drain: it starts to empty a server, or stops with undo=true.
 func (h adminRoutes) serveDrain(ctx *fasthttp.RequestCtx) {
-	server := h.api.serverParam(ctx, "server")
-	if _, known := h.Term.Machine.Server(server); !known {
-		h.api.fail(ctx, fmt.Errorf("server %s %w: /dir/status lists the servers", h.Term.AddressOf(server), node.ErrNotFound))
-		return
-	}
-	switch undo := param(ctx, "undo"); undo {
-	case "true":
-		if err := h.Repair.EndDrain(server); err != nil {
-			h.api.fail(ctx, err)
-			return
-		}
-	case "", "false":
+	names, err := h.drained(ctx)
+	switch undo := param(ctx, "undo"); {
+	case err != nil:
+	case undo == "true":
+		err = h.Redundancy.Drains.End(names...)
+	case undo == "" || undo == "false":
 		h.Term.AwaitServers()
-		err := h.Erasure.CheckDrain(server)
-		if err == nil {
-			err = h.Repair.Drain(server)
-		}
-		if err != nil {
-			h.api.fail(ctx, err)
-			return
-		}
+		err = h.Redundancy.Drains.Begin(names, false)
 	default:
 		httpx.Error(ctx, fasthttp.StatusBadRequest, fmt.Sprintf("undo: %.32q is neither true nor false", undo))
 		return
 	}
-	report := h.Repair.DrainReport(server)
-	h.Erasure.AddShards(server, &report)
-	httpx.JSON(ctx, fasthttp.StatusOK, &report)
+	h.answerDrain(ctx, names, err)
+}
+
+// serveDrainCheck answers POST /server/drain/check. It is a route of its own, because older masters would ignore a parameter, and drain.
+func (h adminRoutes) serveDrainCheck(ctx *fasthttp.RequestCtx) {
+	names, err := h.drained(ctx)
+	if err == nil {
+		h.Term.AwaitServers()
+		err = h.Redundancy.Drains.Begin(names, true)
+	}
+	h.answerDrain(ctx, names, err)
+}
+
+func (h adminRoutes) answerDrain(ctx *fasthttp.RequestCtx, names []state.ServerID, err error) {
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.Drains.Report(names))
+}
+
+// drained returns the server that a request names, or all servers of the machine with a name or a host.
+func (h adminRoutes) drained(ctx *fasthttp.RequestCtx) (names []state.ServerID, err error) {
+	machine, server := param(ctx, "machine"), h.api.serverParam(ctx, "server")
+	found := map[[3]string]bool{}
+	for s := range h.Term.Machine.View().Servers() {
+		if host, _, _ := net.SplitHostPort(h.Term.AddressOf(s.ID)); s.ID == server || machine != "" && (s.Machine == machine || host == machine) {
+			names, found[[3]string{s.DataCenter, s.Rack, s.Machine}] = append(names, s.ID), true
+		}
+	}
+	switch {
+	case machine != "" && server != "":
+		err = fmt.Errorf("%w request: give either server or machine", node.ErrMalformed)
+	case len(found) > 1:
+		err = fmt.Errorf("%w: %q stands for %d machines: give the name of one, which weed status -json shows", node.ErrRefused, machine, len(found))
+	case names == nil && machine != "":
+		err = fmt.Errorf("machine %.64q %w: weed status lists the machines", machine, node.ErrNotFound)
+	case names == nil:
+		err = fmt.Errorf("server %s %w: /dir/status lists the servers", h.Term.AddressOf(server), node.ErrNotFound)
+	}
+	return names, err
 }

@@ -18,6 +18,12 @@ import (
 
 var faultSeeds = flag.Int("sim.faults", 1, "how many histories TestFaultsDuringMoves runs for each kind of store")
 
+func (s *simStore) delayCommands() {
+	s.mu.Lock()
+	s.delayed = map[string]time.Time{}
+	s.mu.Unlock()
+}
+
 // isLate lets a command fail until some time has passed. So a fault can come between any two steps of a move. It needs s.mu.
 func (s *simStore) isLate(command string) bool {
 	if s.delayed == nil {
@@ -103,9 +109,7 @@ func TestFaultsDuringMoves(t *testing.T) {
 
 func (s *simStore) drainUnderFaults(rng *rand.Rand) {
 	s.fillTo(s.usable() / 4)
-	s.mu.Lock()
-	s.delayed = map[string]time.Time{}
-	s.mu.Unlock()
+	s.delayCommands()
 	leaving := s.disks[rng.IntN(len(s.disks))]
 	if err := s.beginDrain(leaving); err != nil {
 		s.t.Fatal(err)

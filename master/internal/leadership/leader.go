@@ -6,14 +6,13 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/cleanup"
-	"weed/master/internal/erasure"
 	"weed/master/internal/groups"
 	"weed/master/internal/health"
 	"weed/master/internal/keylease"
 	"weed/master/internal/reconcile"
 	"weed/master/internal/recovery"
+	"weed/master/internal/redundancy"
 	"weed/master/internal/registry"
-	"weed/master/internal/repair"
 	"weed/master/internal/stores"
 	"weed/master/internal/submit"
 	"weed/master/internal/survive"
@@ -24,35 +23,32 @@ import (
 
 // A Leader is the controllers of one term.
 type Leader struct {
-	Term      *term.Term
-	Recovery  *recovery.Controller
-	Cleanup   *cleanup.Controller
-	Groups    *groups.Controller
-	Repair    *repair.Controller
-	Reconcile *reconcile.Controller
-	Health    *health.Controller
-	Allocate  *allocate.Controller
-	Vacuum    *vacuum.Controller
-	Erasure   *erasure.Controller
-	Survive   *survive.Controller
-	Registry  *registry.Controller
-	Submit    *submit.Controller
-	Stores    *stores.Controller
+	Term       *term.Term
+	Recovery   *recovery.Controller
+	Cleanup    *cleanup.Controller
+	Groups     *groups.Controller
+	Redundancy *redundancy.Controller
+	Reconcile  *reconcile.Controller
+	Health     *health.Controller
+	Allocate   *allocate.Controller
+	Vacuum     *vacuum.Controller
+	Survive    *survive.Controller
+	Registry   *registry.Controller
+	Submit     *submit.Controller
+	Stores     *stores.Controller
 }
 
 // newLeader wires the controllers of a term. Each gets only controllers that were built before it.
 func newLeader(t *term.Term, view *state.View, leftovers *submit.Leftovers, book *stores.Book, extents *reconcile.Extents) *Leader {
 	keys := keylease.New(t.Ctx, &t.Jobs, t.Machine, t.Store)
 	l := &Leader{Term: t, Recovery: recovery.New(t, keys, view), Cleanup: cleanup.New(t), Groups: groups.New(t)}
-	l.Repair = repair.New(t, l.Groups)
-	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Repair, extents)
+	l.Redundancy = redundancy.New(t, l.Recovery, l.Groups, l.disksMissing)
+	l.Reconcile = reconcile.New(t, l.Recovery, l.Cleanup, l.Redundancy, extents)
 	l.Allocate = allocate.New(t, keys, l.Recovery, l.Cleanup)
-	l.Vacuum = vacuum.New(t, l.Repair)
-	l.Erasure = erasure.New(t, l.Recovery, l.Repair, l.Vacuum, l.disksMissing)
-	l.Survive = survive.New(t, l.Recovery, l.Erasure)
-	l.Health = health.New(t, l.Recovery, l.Erasure, &l.Repair.Orphans)
-	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Repair: l.Repair, Reconcile: l.Reconcile, Allocate: l.Allocate,
-		Erasure: l.Erasure})
+	l.Vacuum = vacuum.New(t, l.Redundancy)
+	l.Survive = survive.New(t, l.Recovery, l.Redundancy)
+	l.Health = health.New(t, l.Recovery, l.Redundancy)
+	l.Registry = registry.New(t, keys, registry.Listeners{Recovery: l.Recovery, Groups: l.Groups, Redundancy: l.Redundancy, Reconcile: l.Reconcile, Allocate: l.Allocate})
 	l.Submit = submit.New(t, l.Allocate, leftovers)
 	l.Stores = stores.New(t, book)
 	return l
@@ -66,15 +62,14 @@ func (l *Leader) disksMissing() bool {
 // start fills the topology from the view, and starts the controllers. It calls enough as soon as assigns can be served.
 func (l *Leader) start(view *state.View, enough func()) {
 	t := l.Term
-	l.Repair.SyncDrains()
+	l.Redundancy.NoteRecords()
 	t.Records.Fill(view, enough)
 	l.Reconcile.Start()
 	l.Registry.Start()
-	l.Groups.Start(l.Repair.Touch)
-	l.Repair.Start(l.Reconcile.SettleStrays)
-	t.Jobs.Start(func() { t.Records.Follow(view, l.Repair.SyncDrains) })
-	l.Vacuum.Start(l.Erasure)
-	l.Erasure.Start()
+	l.Groups.Start()
+	l.Redundancy.Start()
+	t.Jobs.Start(func() { t.Records.Follow(view, l.Redundancy.NoteRecords) })
+	l.Vacuum.Start()
 	l.Survive.Start()
 	l.Cleanup.Start()
 	l.Recovery.Start()

@@ -79,10 +79,10 @@ func (s *simStore) receive(id blob.VolumeID, bytes uint64) bool {
 // finish takes the next step for a restored volume, and reports whether the volume is encoded.
 func (s *simStore) finish(v *state.Volume) bool {
 	if len(v.Members) < v.Copies() {
-		s.leader.Repair.RepairAll(func(*state.Volume) string { return "" })
+		s.leader.Redundancy.RepairAll(func(*state.Volume) string { return "" })
 		return false
 	}
-	if err := s.leader.Erasure.SetWish(v, state.Policy{Mode: state.Auto}); err != nil {
+	if err := s.leader.Redundancy.SetWish(v, state.Policy{Mode: state.Auto}); err != nil {
 		return true // no scheme fits, so the volume keeps its copies
 	}
 	s.mu.Lock()

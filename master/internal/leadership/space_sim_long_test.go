@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/test/seeded"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 )
 
 var (
@@ -85,8 +86,9 @@ func TestDrainNarrowsTheScheme(t *testing.T) {
 	if err := s.drain(s.disks[0]); err != nil {
 		t.Fatalf("%v\n%s", err, s)
 	}
-	if s.wantWhole(); s.leader.Erasure.FinalScheme().String() != "3+2" {
-		t.Errorf("five disks get %s", s.leader.Erasure.FinalScheme())
+	s.wantWhole()
+	if _, _, scheme := s.leader.Redundancy.Census(func(*plan.Facts) {}); scheme.String() != "3+2" {
+		t.Errorf("five disks get %s", scheme)
 	}
 	if err := s.drain(s.disks[0]); !errors.Is(err, node.ErrRefused) {
 		t.Errorf("a drain that leaves four disks for two losses: %v", err)

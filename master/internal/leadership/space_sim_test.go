@@ -64,11 +64,11 @@ func TestWritesAfterALoss(t *testing.T) {
 	// 3+2 has no place for a lost shard, so the other disks keep their space. 3+1 is rebuilt in that space.
 	for losses, stops := range map[int]bool{2: false, 1: true} {
 		s := newSimStore(t, losses, 80, equal(5, 8))
-		if s.fillTo(s.usable() / 2); s.leader.Erasure.Space().LossStopsWrites {
+		if s.fillTo(s.usable() / 2); s.space().LossStopsWrites {
 			t.Errorf("-survive=%d: a store that is half full is warned", losses)
 		}
 		s.fillTo(s.usable() * 84 / 100)
-		if warned := s.leader.Erasure.Space().LossStopsWrites; warned != stops {
+		if warned := s.space().LossStopsWrites; warned != stops {
 			t.Errorf("-survive=%d: the warning is %t\n%s", losses, warned, s)
 		}
 		s.lose(s.disks[2])

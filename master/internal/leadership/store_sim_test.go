@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/internal/reconcile"
 	"weed/master/internal/stores"
 	"weed/master/internal/term"
@@ -217,8 +219,13 @@ func (s *simStore) fillTo(data int64) {
 	})
 }
 
+func (s *simStore) space() *wire.Space {
+	_, free, _ := s.leader.Redundancy.Census(func(*plan.Facts) {})
+	return free
+}
+
 // usable returns what weed status calls the usable space.
-func (s *simStore) usable() int64 { return s.data + int64(s.leader.Erasure.Space().UsableBytes) }
+func (s *simStore) usable() int64 { return s.data + int64(s.space().UsableBytes) }
 
 // fill fills the store, and checks that the usable space was true.
 func (s *simStore) fill() {
@@ -274,13 +281,11 @@ func (s *simStore) add(machine string, terabytes int64) {
 }
 
 func (s *simStore) beginDrain(disks ...*simDisk) (err error) {
+	var names []state.ServerID
 	for _, d := range disks {
-		s.Do(func() {
-			if err = s.leader.Erasure.CheckDrain(state.ServerID(d.name)); err == nil {
-				err = s.leader.Repair.Drain(state.ServerID(d.name))
-			}
-		})
+		names = append(names, state.ServerID(d.name))
 	}
+	s.Do(func() { err = s.leader.Redundancy.Drains.Begin(names, false) })
 	return err
 }
 
@@ -305,8 +310,8 @@ func (s *simStore) raise(force bool) (err error) {
 	from, to := s.PlacementFor(1), s.PlacementFor(2)
 	if !force {
 		s.Do(func() {
-			if _, err = s.leader.Erasure.CheckRaise(from, to, 2); err == nil {
-				_, err = s.leader.Erasure.Replicate(slices.Collect(s.Machine.View().Volumes()), to, true)
+			if _, err = s.leader.Redundancy.CheckRaise(from, to, 2); err == nil {
+				_, err = s.leader.Redundancy.Replicate(slices.Collect(s.Machine.View().Volumes()), to, true)
 			}
 		})
 	}
@@ -324,7 +329,7 @@ func (s *simStore) whole() (err error) {
 	for v := range s.Machine.View().Volumes() {
 		code := v.Coding().Code
 		if len(v.Members) < max(v.Copies(), s.Losses()+1) || code.ID != 0 && code.Scheme.Parity < s.Losses() {
-			err = errors.Join(err, fmt.Errorf("volume %d has the members %s and the scheme %s: %s", v.ID, v.Members, code.Scheme, s.leader.Repair.Outlook(v.ID)))
+			err = errors.Join(err, fmt.Errorf("volume %d has the members %s and the scheme %s: %s", v.ID, v.Members, code.Scheme, s.leader.Redundancy.Doing(v.ID)))
 		}
 		for number, holder := range code.Holders {
 			if d := s.byName[string(holder)]; !d.hasIntact(simShard{code.ID, number}) || !d.up {
@@ -345,7 +350,7 @@ func (s *simStore) wantWhole() {
 // String shows the space of the disks in full volumes, and what the volumes wait for.
 func (s *simStore) String() string {
 	var b strings.Builder
-	status := s.leader.Erasure.Status(0, false)
+	status := s.leader.Redundancy.Status(0, false)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, d := range s.disks {

@@ -70,13 +70,3 @@ func (n *Node) LastAddressOf(server state.ServerID) string {
 	}
 	return "once " + string(server)
 }
-
-// PlacesOf returns the recorded locations of a volume's members, except for the member without.
-func (n *Node) PlacesOf(v *state.Volume, without state.ServerID) (places []topology.Location) {
-	for _, member := range v.Members {
-		if s, ok := n.Machine.Server(member); ok && member != without {
-			places = append(places, n.LocationOf(s))
-		}
-	}
-	return places
-}

@@ -7,6 +7,7 @@ import (
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -64,7 +65,7 @@ func (rc *Controller) inherits(v *state.Volume, former, heir state.ServerID, epo
 	if p := rc.term.Tree.Presence(v.ID, string(former)); p.Heard && p.Holds {
 		return false
 	}
-	copies := term.Fitting(v, rc.term.Tree.Strays(v.ID))
+	copies := plan.Fitting(v, rc.term.Tree.Strays(v.ID))
 	i := slices.IndexFunc(copies, func(s topology.Stray) bool { return s.At.Name == string(heir) })
 	switch {
 	case i < 0:

@@ -9,8 +9,8 @@ import (
 	"weed/internal/blob"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
-	"weed/master/internal/async"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -31,7 +31,7 @@ func (rc *Controller) Adopt(hb *wire.Heartbeat) error {
 		if view == nil {
 			view = rc.term.Machine.View()
 		}
-		layout, ok := term.RecordLayout(info)
+		layout, ok := plan.RecordLayout(info)
 		moved := info.WholeIn > 0 || info.CopyEpoch > 0 && !info.InSync // it has a group
 		if !ok || layout.Copies() > 1 || moved || view.Removed(id) {
 			continue
@@ -154,9 +154,7 @@ func (rc *Controller) SettleStrays(ids ...blob.VolumeID) {
 			if s, ok := rc.successor(v, orphans[:n]); ok {
 				changes = append(changes, term.SoleMember(v, s.At.Name))
 			}
-		case known && node.Served(v):
-			rc.repair.TakeBack(v, orphans[:n])
-		case known:
+		case known: // the planner takes them back, or deletes them
 		case rc.term.Machine.View().Removed(id):
 			rc.cleanup.DeleteLeftovers(id, orphans[:n])
 		default:
@@ -189,7 +187,6 @@ func (rc *Controller) succeed(changes []state.GroupChange) {
 		rc.term.Log.Info("volume has been found elsewhere", "volume", uint32(o.Volume.ID), "epoch", o.Volume.Epoch, "members", rc.term.AddressesOf(changes[i].Members))
 		rc.term.WarnOfPlacement(o.Volume)
 	}
-	async.Kick(rc.term.SettlingDue) // these volumes may need more copies now
 }
 
 // successor returns the copy that takes over a deserted volume: the best copy that is no shorter than the last known length. Length says
@@ -197,13 +194,13 @@ func (rc *Controller) succeed(changes []state.GroupChange) {
 // server must not have been excluded.
 func (rc *Controller) successor(v *state.Volume, orphans []topology.Stray) (topology.Stray, bool) {
 	last := rc.term.Tree.LastExtent(v.ID)
-	copies := slices.DeleteFunc(term.Fitting(v, orphans), func(s topology.Stray) bool {
-		to, unfinished := rc.repair.Target(v.ID)
+	copies := slices.DeleteFunc(plan.Fitting(v, orphans), func(s topology.Stray) bool {
+		to, unfinished := rc.runner.Target(v.ID)
 		return v.Copies() > 1 && s.Info.WholeIn < v.Epoch || topology.ExtentOf(&s.Info).Compare(last) < 0 ||
 			unfinished && to == state.ServerID(s.At.Name)
 	})
 	if len(copies) == 0 {
 		return topology.Stray{}, false
 	}
-	return term.Best(copies), true
+	return plan.Best(copies), true
 }

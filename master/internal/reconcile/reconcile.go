@@ -5,7 +5,7 @@ import (
 
 	"weed/master/internal/cleanup"
 	"weed/master/internal/recovery"
-	"weed/master/internal/repair"
+	"weed/master/internal/redundancy"
 	"weed/master/internal/term"
 )
 
@@ -14,7 +14,7 @@ type Controller struct {
 	term     *term.Term
 	recovery *recovery.Controller
 	cleanup  *cleanup.Controller
-	repair   *repair.Controller
+	runner   *redundancy.Controller
 
 	Lengths  Lengths
 	unknown  unknown
@@ -23,8 +23,8 @@ type Controller struct {
 }
 
 // New returns the controller of a term.
-func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controller, repair *repair.Controller, extents *Extents) *Controller {
-	return &Controller{term: t, recovery: recovery, cleanup: cleanup, repair: repair, unknown: newUnknown(),
+func New(t *term.Term, recovery *recovery.Controller, cleanup *cleanup.Controller, runner *redundancy.Controller, extents *Extents) *Controller {
+	return &Controller{term: t, recovery: recovery, cleanup: cleanup, runner: runner, unknown: newUnknown(),
 		Lengths: Lengths{term: t, extents: extents, due: make(chan struct{}, 1)}}
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -30,7 +31,7 @@ func (rc *Controller) TakeStrays(found []topology.Conflict) {
 
 // takesBack reports whether an orphan replica is about to become its volume's copy.
 func (rc *Controller) takesBack(c topology.Conflict) bool {
-	if to, _ := rc.repair.Target(c.ID); to == state.ServerID(c.Server) {
+	if to, _ := rc.runner.Target(c.ID); to == state.ServerID(c.Server) {
 		return true
 	}
 	return rc.unknown.has(c.ID)
@@ -40,14 +41,14 @@ func (rc *Controller) takesBack(c topology.Conflict) bool {
 // capacity. Returning servers bring thousands.
 func (rc *Controller) waitsForReturn(c topology.Conflict) bool {
 	v, ok := rc.term.Machine.Volume(c.ID)
-	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(term.Fitting(v, rc.term.Tree.Strays(c.ID)), func(s topology.Stray) bool {
-		return s.At.Name == c.Server && !term.Newer(&s.Info, v)
+	return ok && len(v.Members) < v.Copies() && slices.ContainsFunc(plan.Fitting(v, rc.term.Tree.Strays(c.ID)), func(s topology.Stray) bool {
+		return s.At.Name == c.Server && !plan.Newer(&s.Info, v)
 	})
 }
 
 // AdoptStray makes a server with a copy a member of the volume. If no member still holds the volume, the server becomes the only member.
 func (rc *Controller) AdoptStray(v *state.Volume, server string) (done bool, err error) {
-	orphans := slices.DeleteFunc(term.Fitting(v, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
+	orphans := slices.DeleteFunc(plan.Fitting(v, rc.term.Tree.Strays(v.ID)), func(s topology.Stray) bool { return s.At.Name != server })
 	switch {
 	case slices.Contains(v.Members, state.ServerID(server)):
 		rc.term.Tree.MakeDo(v.ID)
@@ -68,6 +69,5 @@ func (rc *Controller) AdoptStray(v *state.Volume, server string) (done bool, err
 	case len(v.Members) >= v.Copies():
 		return false, fmt.Errorf("%w: it has all its copies", node.ErrRefused)
 	}
-	rc.repair.BringIn(v, state.ServerID(server))
-	return false, nil
+	return rc.runner.BringIn(v.ID, state.ServerID(server))
 }

@@ -13,6 +13,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -125,12 +126,12 @@ func (rc *Controller) firstRecord(orphans []topology.Stray, missing remains.Miss
 	if id > state.MaxAdopted {
 		return v, false
 	}
-	orphans = slices.DeleteFunc(slices.Clone(orphans), func(s topology.Stray) bool { _, sound := term.RecordLayout(&s.Info); return !sound })
+	orphans = slices.DeleteFunc(slices.Clone(orphans), func(s topology.Stray) bool { _, sound := plan.RecordLayout(&s.Info); return !sound })
 	if len(orphans) == 0 {
 		return v, false
 	}
-	one := term.Best(orphans)
-	layout, _ := term.RecordLayout(&one.Info)
+	one := plan.Best(orphans)
+	layout, _ := plan.RecordLayout(&one.Info)
 	same := copiesOf(layout, orphans)
 	now := rc.term.Now()
 	since := rc.unknown.begin(id, now)

@@ -11,6 +11,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -85,7 +86,7 @@ func (rc *Controller) learnConfigs() (behind int, err error) {
 			info := &s.Volumes[i]
 			id := blob.VolumeID(info.ID)
 			v, known := rc.term.Machine.Volume(id)
-			layout, sound := term.RecordLayout(info)
+			layout, sound := plan.RecordLayout(info)
 			if !known || !sound || v.State == state.Deleting || info.CopyEpoch <= max(v.Epoch, newest[id].Epoch) {
 				continue
 			}

@@ -3,7 +3,6 @@ package registry
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"weed/internal/blob"
@@ -103,17 +102,10 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	}
 	if !out.Resend {
 		rg.to.Reconcile.Inherit(hb)
-		rg.to.Erasure.NoteHeartbeat(hb)
+		rg.to.Redundancy.NoteHeartbeat(hb)
 	}
 	rg.to.Reconcile.TakeStrays(out.Conflicts)
-	rg.to.Repair.Touch(func(yield func(blob.VolumeID) bool) {
-		for i := range hb.Volumes {
-			if !yield(blob.VolumeID(hb.Volumes[i].ID)) {
-				return
-			}
-		}
-	})
-	if out.Joined || out.Left || len(hb.Gone) > 0 || rg.hasMissingCopy(hb) {
+	if out.Joined || out.Left || len(hb.Gone) > 0 {
 		async.Kick(rg.term.SettlingDue)
 	}
 	if out.Joined || rg.bringsBack(hb) {
@@ -159,7 +151,7 @@ func (rg *Controller) endInheritedDrain(hb *wire.Heartbeat) error {
 	if !isNewDisk || !rg.term.Tree.Draining(hb.URL) {
 		return nil
 	}
-	return rg.to.Repair.EndDrain(state.ServerID(hb.URL))
+	return rg.to.Redundancy.Drains.End(state.ServerID(hb.URL))
 }
 
 // bringsBack reports whether a server reports a copy of a volume in deletion.
@@ -170,15 +162,6 @@ func (rg *Controller) bringsBack(hb *wire.Heartbeat) bool {
 		}
 	}
 	return false
-}
-
-// hasMissingCopy reports whether a server reports a copy of a volume that has left it out, and lacks a member. That happens when a server
-// was only stalled. The volume takes no puts until the copy is back, so that must not wait for the next pulse.
-func (rg *Controller) hasMissingCopy(hb *wire.Heartbeat) bool {
-	return slices.ContainsFunc(hb.Volumes, func(info wire.VolumeInfo) bool {
-		v, ok := rg.term.Machine.Volume(blob.VolumeID(info.ID))
-		return ok && len(v.Members) < v.Copies() && !slices.Contains(v.Members, state.ServerID(hb.URL))
-	})
 }
 
 // raise lifts the sequences above all keys and ids that are reported.

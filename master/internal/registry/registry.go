@@ -2,23 +2,21 @@ package registry
 
 import (
 	"weed/master/internal/allocate"
-	"weed/master/internal/erasure"
 	"weed/master/internal/groups"
 	"weed/master/internal/keylease"
 	"weed/master/internal/reconcile"
 	"weed/master/internal/recovery"
-	"weed/master/internal/repair"
+	"weed/master/internal/redundancy"
 	"weed/master/internal/term"
 )
 
 // Listeners are the controllers that act on what heartbeats report.
 type Listeners struct {
-	Recovery  *recovery.Controller
-	Groups    *groups.Controller
-	Repair    *repair.Controller
-	Reconcile *reconcile.Controller
-	Allocate  *allocate.Controller
-	Erasure   *erasure.Controller
+	Recovery   *recovery.Controller
+	Groups     *groups.Controller
+	Redundancy *redundancy.Controller
+	Reconcile  *reconcile.Controller
+	Allocate   *allocate.Controller
 }
 
 // Controller accepts heartbeats, and knows which servers are up.

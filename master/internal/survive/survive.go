@@ -14,9 +14,9 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/async"
-	"weed/master/internal/erasure"
 	"weed/master/internal/node"
 	"weed/master/internal/recovery"
+	"weed/master/internal/redundancy"
 	"weed/master/internal/term"
 	"weed/master/state"
 )
@@ -25,15 +25,15 @@ import (
 type Controller struct {
 	term     *term.Term
 	recovery *recovery.Controller
-	erasure  *erasure.Controller
+	runner   *redundancy.Controller
 	due      chan struct{}
 	changing sync.Mutex             // held while the record or the volumes are changed
 	waits    atomic.Pointer[string] // why the last round has failed
 }
 
 // New returns the controller of a term.
-func New(t *term.Term, rc *recovery.Controller, ec *erasure.Controller) *Controller {
-	c := &Controller{term: t, recovery: rc, erasure: ec, due: make(chan struct{}, 1)}
+func New(t *term.Term, rc *recovery.Controller, runner *redundancy.Controller) *Controller {
+	c := &Controller{term: t, recovery: rc, runner: runner, due: make(chan struct{}, 1)}
 	c.waits.Store(new(""))
 	return c
 }
@@ -99,11 +99,11 @@ func (c *Controller) set(losses int, dry bool) (wire.SurvivePlan, error) {
 		var parityBytes uint64
 		if losses > before.Losses {
 			var err error
-			if parityBytes, err = c.erasure.CheckRaise(former, to, losses); err != nil {
+			if parityBytes, err = c.runner.CheckRaise(former, to, losses); err != nil {
 				return plan, err
 			}
 		}
-		copies, err := c.erasure.Replicate(c.volumesWith(former, to), to, true)
+		copies, err := c.runner.Replicate(c.volumesWith(former, to), to, true)
 		if err != nil {
 			return plan, c.withAdvice(err, losses)
 		}
@@ -175,7 +175,7 @@ func (c *Controller) changeVolumes() error {
 	}
 	to := t.PlacementFor(record.Losses)
 	if volumes := c.volumesWith(record.Former, to); len(volumes) > 0 && record.Former != to {
-		_, err := c.erasure.Replicate(volumes, to, false)
+		_, err := c.runner.Replicate(volumes, to, false)
 		return err
 	}
 	_, err := node.Propose(t.Ctx, t.Store, state.SetSurvive(state.Survive{Losses: record.Losses}))

@@ -1,11 +1,9 @@
 package term
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 
-	"weed/internal/blob"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
@@ -43,26 +41,4 @@ func (t *Term) SyncMachines() {
 	}
 	c.view = view
 	t.Tree.SetMachines(topology.CountMachines(servers, atLeast))
-}
-
-// MachineRule says what the rule for machines demands of a placement in a rack. It returns "" if any servers will do.
-func (t *Term) MachineRule(p blob.Placement, dataCenter, rack string) string {
-	machines := t.Tree.Machines()
-	if share := machines.Share(p, dataCenter, rack); share <= int(p.Servers) {
-		return fmt.Sprintf("%s/%s has %d machines, so one machine may hold only %d of the %d copies there", dataCenter, rack,
-			machines.In(dataCenter, rack), share, p.Servers+1)
-	}
-	return ""
-}
-
-// MachineHint says what helps if no server can take a copy beside the others. It returns "" if those name no machine.
-func (t *Term) MachineHint(p blob.Placement, others []topology.Location) string {
-	i := slices.IndexFunc(others, func(at topology.Location) bool { return at.Machine != "" })
-	if i < 0 || p.Servers == 0 {
-		return ""
-	}
-	if rule := t.MachineRule(p, others[i].DataCenter, others[i].Rack); rule != "" {
-		return rule + ". Start the other machines, or give them a disk with free slots"
-	}
-	return "each copy needs a disk of its own. Add or replace a disk of the machine " + others[i].Machine
 }

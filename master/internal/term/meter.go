@@ -4,6 +4,8 @@ import (
 	"math"
 	"sync"
 	"time"
+
+	"weed/internal/wire"
 )
 
 const (
@@ -14,7 +16,7 @@ const (
 )
 
 // Meters measure the background work that the leader directs.
-type Meters struct{ Repair, Drain, Encoding, Vacuum Meter }
+type Meters map[wire.WorkKind]*Meter
 
 // A Meter measures the recent rate of one kind of work. The zero value is ready, and its methods may be called concurrently.
 type Meter struct {

@@ -3,7 +3,6 @@ package term
 import (
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -20,7 +19,6 @@ type Records struct {
 	mu        sync.Mutex // held while a record goes into the topology, so that the newest record wins
 	unsettled map[blob.VolumeID]struct{}
 	lacking   map[blob.VolumeID]time.Time // volumes with too few members, and since when in this term
-	surplus   map[blob.VolumeID]struct{}  // volumes with more members than copies
 	changing  map[blob.VolumeID]struct{}  // volumes whose placement is being changed
 }
 
@@ -33,7 +31,6 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 		if !ok {
 			delete(r.unsettled, id)
 			delete(r.lacking, id)
-			delete(r.surplus, id)
 			delete(r.changing, id)
 			r.term.Tree.Unbind(id)
 			continue
@@ -43,21 +40,15 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 		} else {
 			r.unsettled[id] = struct{}{}
 		}
-		if !node.Served(v) || len(v.Members) >= v.Copies() {
-			delete(r.lacking, id)
-		} else if _, known := r.lacking[id]; !known {
-			r.lacking[id] = r.term.Now()
-		}
-		changing := node.Served(v) && v.Change.Pending()
-		if changing {
+		if node.Served(v) && v.Change.Pending() {
 			r.changing[id] = struct{}{}
 		} else {
 			delete(r.changing, id)
 		}
-		if node.Served(v) && len(v.Members) > v.Copies() && !changing { // a change decides by itself which members stay
-			r.surplus[id] = struct{}{}
-		} else {
-			delete(r.surplus, id)
+		if !node.Served(v) || len(v.Members) >= v.Copies() {
+			delete(r.lacking, id)
+		} else if _, known := r.lacking[id]; !known {
+			r.lacking[id] = r.term.Now()
 		}
 		r.term.Tree.Bind(id, node.GroupOf(v))
 	}
@@ -151,14 +142,7 @@ func ProposeBatch[E any](t *Term, all []E, command func([]E) state.Command[[]sta
 	return outcomes, nil
 }
 
-// AllLacking returns the volumes with too few members, and since when each has had too few in this term.
-func (r *Records) AllLacking() map[blob.VolumeID]time.Time {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return maps.Clone(r.lacking)
-}
-
-// LackingSince is AllLacking for one volume.
+// LackingSince returns since when in this term a volume has had too few members.
 func (r *Records) LackingSince(id blob.VolumeID) (since time.Time, lacks bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -171,11 +155,4 @@ func (r *Records) AnyLacking() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.lacking) > 0
-}
-
-// WithSurplus returns the volumes with more members than copies, in order.
-func (r *Records) WithSurplus() []blob.VolumeID {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Sorted(maps.Keys(r.surplus))
 }

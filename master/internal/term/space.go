@@ -9,6 +9,3 @@ import (
 func (t *Term) FreeOf(disks []wire.Disk) space.Free {
 	return space.FreeOf(disks, t.Cfg.VolumeSizeLimitBytes)
 }
-
-// FreeOn is FreeOf for the server with a name.
-func (t *Term) FreeOn(server string) space.Free { return t.FreeOf(t.Tree.DisksOf(server)) }

@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
+	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/state"
@@ -55,10 +56,10 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 			SizeLimitBytes: n.Cfg.VolumeSizeLimitBytes, Pulse: n.Cfg.Pulse, Seed: rand.Uint64(),
 			Render: render, BoundOnly: true, GarbageShare: n.Cfg.GarbageThreshold, Volumes: view.VolumeCount(),
 		}),
+		Meters:       Meters{wire.WorkRepair: {}, wire.WorkDrain: {}, wire.WorkEncoding: {}, wire.WorkVacuum: {}, wire.WorkBalance: {}},
 		DeletionsDue: make(chan struct{}, 1), SettlingDue: make(chan struct{}, 1),
 	}
-	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, surplus: map[blob.VolumeID]struct{}{},
-		changing: map[blob.VolumeID]struct{}{}}
+	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, changing: map[blob.VolumeID]struct{}{}}
 	t.Lease = &Lease{term: t, number: number, began: time.Now(), jobs: async.Jobs{Clock: async.RealTime{}}}
 	t.Lease.renewals.Jobs = &t.Lease.jobs
 	t.Newcomers = &Newcomers{term: t, recorded: map[string]chan struct{}{}}

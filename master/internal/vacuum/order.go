@@ -10,7 +10,9 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/async"
+	"weed/master/internal/compaction"
 	"weed/master/internal/node"
+	"weed/master/internal/redundancy"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -32,14 +34,14 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 	if id != 0 && len(skipped) > 0 {
 		return nil, fmt.Errorf("%w: volume %d is not vacuumed: %w", node.ErrRefused, id, errUnreported)
 	}
-	vc.vacuum(threshold, vc.garbage(volumes), func(at garbage, err error) {
+	vc.vacuum(threshold, vc.garbage(volumes), func(at compaction.Volume, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		skipped = append(skipped, skippedOf(at, err))
-		if little := new(littleGarbageError); errors.As(err, &little) || errors.Is(err, ErrLater) {
+		if little := new(littleGarbageError); errors.As(err, &little) || errors.Is(err, redundancy.ErrLater) {
 			return
 		}
-		vc.term.Log.Warn("a volume was not vacuumed", "volume", uint32(at.id), "server", vc.term.AddressOf(state.ServerID(at.server)), "err", err)
+		vc.term.Log.Warn("a volume was not vacuumed", "volume", uint32(at.ID), "server", vc.term.AddressOf(state.ServerID(at.Server)), "err", err)
 		if id != 0 {
 			refused = fmt.Errorf("%w: volume %d is not vacuumed: %w", node.ErrRefused, id, err)
 		}
@@ -68,21 +70,6 @@ func (vc *Controller) unreported(id blob.VolumeID) []SkippedVolume {
 	return skipped
 }
 
-// Compact compacts all copies of a volume, however little garbage they have. If some copies have missed a compaction, they only follow
-// the others. Copies with up to keepBytes of garbage are only checked. class is the field of wire.VacuumVolume.
-func (vc *Controller) Compact(v *state.Volume, class string, keepBytes int64) error {
-	info, ok := vc.term.Tree.Report(v.ID, string(v.Primary))
-	if !ok {
-		return node.ErrNoPrimary
-	}
-	at := vc.garbageOf(v, &info)
-	if !at.complete {
-		return errAway
-	}
-	at.inPlace, at.keepBytes, at.class = true, keepBytes, class
-	return vc.vacuumIfSpace(at)
-}
-
 // SkippedVolume is a volume that a vacuum has skipped.
 type SkippedVolume struct {
 	VolumeID blob.VolumeID
@@ -92,10 +79,10 @@ type SkippedVolume struct {
 	Server, Directory    string `json:",omitempty"`
 }
 
-func skippedOf(at garbage, err error) SkippedVolume {
-	s := SkippedVolume{VolumeID: at.id, Reason: err.Error()}
-	if noSpace := new(noSpaceError); errors.As(err, &noSpace) {
-		s.NeedBytes, s.RoomBytes, s.Server, s.Directory = noSpace.needBytes, noSpace.disk.CopyBytes, noSpace.server, noSpace.disk.Dir
+func skippedOf(at compaction.Volume, err error) SkippedVolume {
+	s := SkippedVolume{VolumeID: at.ID, Reason: err.Error()}
+	if noSpace := new(compaction.NoSpaceError); errors.As(err, &noSpace) {
+		s.NeedBytes, s.RoomBytes, s.Server, s.Directory = noSpace.NeedBytes, noSpace.Disk.CopyBytes, noSpace.Server, noSpace.Disk.Dir
 	}
 	return s
 }

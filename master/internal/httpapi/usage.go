@@ -1,0 +1,115 @@
+package httpapi
+
+import (
+	"math"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/plan"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// usage sums up what the servers and the collections hold.
+type usage struct {
+	*wire.Overview
+	servers     map[state.ServerID]*wire.Usage
+	losses      int
+	vacuumBytes uint64 // the size of the volumes that are due for a vacuum
+}
+
+// addUsage adds the volume servers that are up, and all figures that need a pass over the volumes.
+func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
+	t := h.Term
+	u := usage{Overview: o, servers: map[state.ServerID]*wire.Usage{}, losses: t.Machine.Survive().Losses}
+	var names []state.ServerID
+	t.Tree.WalkServers(func(s topology.ServerStatus) {
+		_, shardBytes := h.Redundancy.ShardsOn(state.ServerID(s.Name))
+		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
+			Machine: s.Machine, Disks: h.Health.Growth.Forecast(s.Name, s.Disks, t.Now()), Draining: t.Tree.Draining(s.Name), Usage: wire.Usage{Bytes: uint64(shardBytes)}})
+		names = append(names, state.ServerID(s.Name))
+	})
+	for i, name := range names {
+		u.servers[name] = &o.Servers[i].Usage
+	}
+	counted := map[uint32]bool{} // of the volumes with copies that the planner does not count
+	others := slices.Compact(slices.Sorted(slices.Values(append(t.Tree.StrayIDs(1, math.MaxUint32), t.Records.Pending()...))))
+	var scheme state.Scheme
+	o.Survival, o.Space, scheme = h.Redundancy.Census(func(f *plan.Facts) {
+		if _, isOther := slices.BinarySearch(others, f.ID); u.addPieces(f) && isOther {
+			counted[uint32(f.ID)] = true
+		}
+	})
+	o.DataShards, o.ParityShards = scheme.Data, scheme.Parity
+	t.Tree.WalkSome(others, func(s topology.ServerStatus) {
+		for i := range s.Volumes {
+			info, name := &s.Volumes[i], state.ServerID(s.Name)
+			if v, ok := t.Machine.Volume(blob.VolumeID(info.ID)); !ok || !node.Served(v) || !slices.Contains(v.Members, name) {
+				u.addCopy(name, *info, v, !counted[info.ID])
+				counted[info.ID] = true
+			}
+		}
+	})
+	return u.vacuumBytes
+}
+
+// addPieces adds the members of a volume, and the garbage in its shards. It returns false if no member is there.
+func (u *usage) addPieces(f *plan.Facts) (counted bool) {
+	share := 0.0
+	for i := range f.Members {
+		m := &f.Members[i]
+		if s := f.Server(m.Name); m.Reported || s.Up && s.Presence < plan.Unknown { // a new leader assumes that copy
+			m.Collection = f.Volume.Collection
+			u.addCopy(m.Name, m.VolumeInfo, f.Volume, !counted)
+			if counted = true; m.Code != 0 {
+				share = garbageShare(&m.VolumeInfo)
+			}
+		}
+	}
+	for i := 0; i < len(f.Shards) && share > 0; i++ {
+		garbage := uint64(share * float64(f.Shards[i].Bytes))
+		if u.of(f.Shards[i].On).GarbageBytes += garbage; share >= u.GarbageThreshold {
+			u.DueBytes += garbage
+		}
+	}
+	return counted
+}
+
+// of returns the sums of a server. A server that has only just joined is left out.
+func (u *usage) of(server state.ServerID) *wire.Usage {
+	if sum := u.servers[server]; sum != nil {
+		return sum
+	}
+	return new(wire.Usage)
+}
+
+func garbageShare(info *wire.VolumeInfo) float64 {
+	return float64(info.DeletedByteCount) / float64(max(info.SizeBytes, 1))
+}
+
+// addCopy adds a copy to its server, and the first copy of a volume to its collection. v may be nil.
+func (u *usage) addCopy(server state.ServerID, info wire.VolumeInfo, v *state.Volume, first bool) {
+	share := garbageShare(&info)
+	if first {
+		sum := u.Collections[info.Collection]
+		sum.Add(&info)
+		if u.Collections[info.Collection] = sum; share > 0 && share >= u.GarbageThreshold {
+			u.vacuumBytes += info.SizeBytes
+		}
+		if v != nil && v.Wanted().Copies() == 1 {
+			u.OneCopy.Add(&info)
+		}
+		if v != nil && info.FileCount > 0 && survivesLess(v, u.losses) && !slices.Contains(u.Weaker, v.Collection) && len(u.Weaker) < maxWeaker {
+			u.Weaker = append(u.Weaker, v.Collection)
+		}
+	}
+	if info.Code != 0 { // most of the log and of its garbage is in shards
+		info.SizeBytes -= min(info.SizeBytes, info.ShardedBytes)
+		info.DeletedByteCount = uint64(share * float64(info.SizeBytes))
+	}
+	if u.of(server).Add(&info); share >= u.GarbageThreshold {
+		u.DueBytes += info.DeletedByteCount
+	}
+}

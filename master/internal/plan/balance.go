@@ -1,0 +1,97 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+// The balance has one goal: the store takes as much data as its disks allow. Each volume needs several disks with space, so the space of a
+// new disk in a full store is useless until it has taken over some shards. Shards go to disks with such a surplus, and away from full disks.
+
+// evenEnough is the inverse of the share by which the space of two disks may differ.
+const evenEnough = 16
+
+// A ShardMove is a move that the balance wants.
+type ShardMove struct {
+	ID blob.VolumeID
+	Move
+	From  state.ServerID
+	Bytes int64
+}
+
+// side is a server as the planned moves leave it.
+type side struct {
+	*Server
+	surplus space.Surplus
+}
+
+// sides returns the servers that take data, the fullest first.
+func (c *Cluster) sides() (sides []side) {
+	pool, taking, _ := c.pool(func(s *Server) int64 { return s.Free.Final() })
+	schemes := c.schemesFor(c.Default)
+	if first := slices.IndexFunc(schemes, func(s state.Scheme) bool { return s.Shards() <= len(taking) }); first >= 0 {
+		for i, surplus := range pool.Surpluses(c.layoutOf(schemes[first], c.Default)) {
+			sides = append(sides, side{taking[i], surplus})
+		}
+	}
+	slices.SortStableFunc(sides, func(a, b side) int { return cmp.Compare(a.Free.Final(), b.Free.Final()) })
+	return sides
+}
+
+// gains reports whether the store takes more data after so many bytes have moved.
+func gains(from, to side, bytes int64) bool {
+	left, right := from.Free.Final(), to.Free.Final()
+	if left+bytes > right-bytes || right-left < right/evenEnough {
+		return false
+	}
+	return left < 0 && right >= 2*bytes || to.surplus.Rank(bytes) > from.surplus.Rank(bytes)
+}
+
+// Balance rehearses at most so many moves. It uses up the servers' lists of shards.
+func (c *Cluster) Balance(lists map[state.ServerID][]wire.Shard, factsOf func(blob.VolumeID) *Facts, most int) (moves []ShardMove) {
+	changed := map[blob.VolumeID]*Facts{}
+	moveOne := func(from side, targets []side) bool {
+		for len(targets) > 0 && len(lists[from.Name]) > 0 {
+			s := lists[from.Name][0]
+			lists[from.Name] = lists[from.Name][1:]
+			f := changed[blob.VolumeID(s.ID)]
+			if f == nil {
+				f = factsOf(blob.VolumeID(s.ID))
+			}
+			for _, to := range slices.Backward(targets) {
+				if gains(from, to, s.Bytes) && f.mayBalance(Shard{from.Name, s}, to.Server) {
+					f.assume(piece{code: s.Code, number: s.Number, bytes: s.Bytes}, to.Server)
+					from.Free, changed[f.ID] = from.Free.With(space.Claim{Takes: -s.Bytes}), f
+					moves = append(moves, ShardMove{f.ID, Move{s.Number, to.Name}, from.Name, s.Bytes})
+					return true
+				}
+			}
+		}
+		return false
+	}
+	for moved := true; moved && len(moves) < most; {
+		sides := c.sides()
+		moved = slices.ContainsFunc(sides, func(from side) bool {
+			return moveOne(from, slices.DeleteFunc(slices.Clone(sides), func(to side) bool { return !gains(from, to, 1) }))
+		})
+	}
+	return moves
+}
+
+// mayBalance reports whether a shard belongs to a volume at rest, and may go to a server.
+func (f *Facts) mayBalance(s Shard, to *Server) bool {
+	code := f.Volume.Coding().Code
+	return code.ID == s.Code && s.Number >= 0 && slices.Index(code.Holders, s.On) == s.Number && f.condition(&code, s.Number) == intact &&
+		f.all(func(m *Member) bool { return m.Code == code.ID }) && !f.Memory.Avoids(to.Name) && f.mayTake(&code, s.Number, to)
+}
+
+// Balances reports whether the masters balance a volume by themselves, now or when it has shards.
+func (c *Cluster) Balances(v *state.Volume) bool {
+	policy, _ := c.PolicyOf(v)
+	return c.Losses > 0 && (policy.Encodes() || v.Coding().Code.ID != 0)
+}

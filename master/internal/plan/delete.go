@@ -1,0 +1,133 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+var (
+	// ErrAhead says that a copy may be neither overwritten nor deleted.
+	ErrAhead  = fmt.Errorf("%w: the copy there has acknowledged writes that the volume lacks: volume.reclaim brings them back", node.ErrRefused)
+	errNeeded = errors.New("the volume may still need it")
+	errLags   = errors.New("is not in sync yet")
+)
+
+// mayDelete returns nil if a piece may be deleted now, or may be left out of its group if it is a member. Every step that removes a piece
+// comes from here, and the leader asks again just before it deletes.
+func (d *decision) mayDelete(p piece) error {
+	if p.code == 0 {
+		return d.mayDeleteCopy(p.on)
+	}
+	if p.on.Presence != Ready || !d.isSpareShard(p) {
+		return errNeeded
+	}
+	return nil
+}
+
+func (d *decision) mayDeleteCopy(on *Server) error {
+	t, o := &d.Memory.Transfer, d.OrphanOn(on.Name)
+	keeps := d.Volume.Copies() // the members that have to be left
+	switch {
+	case d.isMember(on.Name):
+		if keeps -= t.lacks; d.holdsApart(on, d.locations(on.Name)) {
+			return errors.New("the other copies are too close together for its replication")
+		}
+	case on.Name == t.To && t.Withdrawn && d.isUnfinished() && d.Members[0].Reported:
+		return nil // all that it has came from the primary
+	case o == nil || !d.Owns(o) || t.IsOpen() && on.Name != t.From:
+		return errNeeded
+	case d.noteOn(o).Verdict == wire.OrphanAhead:
+		return ErrAhead
+	case d.IsReclaimed(o):
+		if Newer(&o.Info, d.Volume) { // it can't become a member
+			keeps = 1
+		}
+		return d.areSound(keeps, "")
+	case Newer(&o.Info, d.Volume):
+		return errNeeded
+	case on.Name == t.From:
+		keeps -= t.lacks
+	case d.isOnFullDisk(o) && !d.noteOn(o).starved.IsZero() && int64(o.Info.LogLength) < d.Members[0].CompactFloor:
+		keeps = 1 // Only a copy that the volume has tried to take back is known to be its own. Any other may come from another cluster.
+	case d.isLeftOver(o) && d.Volume.Placement == d.Volume.Wanted() && len(d.keepers(d.Volume.Placement)) >= keeps:
+	case d.noteOn(o).Verdict == wire.OrphanSuperseded && !o.Silent && o.Info.WholeIn > 0 && o.Info.WholeIn < d.Volume.Epoch && keeps > 1:
+	default:
+		return errNeeded
+	}
+	if d.Older {
+		return errOlder
+	}
+	return d.areSound(keeps, on.Name)
+}
+
+var errOlder = errors.New("its copy is older than one that was there before: volume.list shows what to do")
+
+// areSound returns nil if there are so many members beside one server, and each has all that is committed.
+func (f *Facts) areSound(members int, but state.ServerID) error {
+	if len(f.locations(but)) < members {
+		return errors.New("another copy is missing")
+	}
+	if m := f.first(func(m *Member) bool { return m.Name != but && m.isDamaged() }); m != nil {
+		return fmt.Errorf("the copy on %s is damaged: volume.list shows what to do", f.Server(m.Name).Address)
+	}
+	return f.lagging(but)
+}
+
+// lagging returns errLags if a member, apart from one, has not reported in the current epoch that it has all that is committed.
+func (f *Facts) lagging(but state.ServerID) error {
+	if m := f.first(func(m *Member) bool { return m.Name != but && !f.current(m) }); m != nil {
+		return fmt.Errorf("%s %w", f.Server(m.Name).Address, errLags)
+	}
+	return nil
+}
+
+// isLeftOver reports whether an orphan replica was a member during the change of the placement, and was left out before its end.
+func (f *Facts) isLeftOver(o *topology.Stray) bool {
+	c := f.Volume.Change
+	return c.Exists() && o.Info.WholeIn >= c.Since && o.Info.WholeIn < cmp.Or(c.Until, f.Volume.Epoch)
+}
+
+func (d *decision) isSpareShard(p piece) bool {
+	if d.Volume == nil || d.Volume.State == state.Deleting {
+		// Masters that lost their records don't know the volume yet, but its shards may be all that is left of it.
+		return d.Volume != nil || d.Removed
+	}
+	code := &d.record.Code
+	if p.code == code.ID && (p.number < 0 || p.number >= len(code.Holders) || code.Holders[p.number] == p.on.Name) {
+		return false
+	}
+	c := newCoded(d)
+	switch {
+	case code.ID != 0 && c.count(intact) < code.Scheme.Data: // with more losses than it survives, any file may help the operator
+		return false
+	case p.code != code.ID:
+		// No member can begin to use such a code: a draft was never announced to a member, and all members have left a retired code's generation.
+		return d.settled() && d.all(func(m *Member) bool { return m.Code != p.code })
+	case !c.all(func(m *Member) bool {
+		return m.Reported && (c.knowsHolders(m) || !m.in(code) || !c.Server(m.Name).Codes)
+	}):
+		return false // a member that reports a plain copy may have begun to use the code since, with earlier holders
+	}
+	// A duplicate adds protection while other shards are missing, unless it keeps them from the only server that is left.
+	needless := c.count(intact) == len(c.conditions) || c.stuck && !p.on.Draining && !slices.Contains(code.Holders, p.on.Name)
+	// The duplicate of a shard that is to move may be about to be recorded.
+	return needless && c.conditions[p.number] == intact && (!c.leaves(p.number) || !c.mayTake(code, p.number, p.on))
+}
+
+// deleteShards deletes duplicates, and the shards of retired codes, of lost drafts and of deleted volumes.
+func (d *decision) deleteShards() {
+	for _, s := range d.Shards {
+		if at := d.Server(s.On); s.Code != 0 && d.mayDelete(piece{code: s.Code, number: s.Number, on: at}) == nil {
+			d.add(Step{Action: Send, Server: s.On, Confirm: d.Volume != nil && d.Volume.State != state.Deleting,
+				Doing: fmt.Sprintf("deleting an unused shard on %s", at.Address),
+				Order: wire.ErasureOrder{Step: wire.StepDelete, ID: s.ID, Code: s.Code, Number: s.Number}})
+		}
+	}
+}

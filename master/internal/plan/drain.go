@@ -1,0 +1,125 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"weed/internal/text/amount"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// Rehearse makes a cluster the stage for many steps, which may use all disks of a server.
+func (c *Cluster) Rehearse() *Cluster {
+	c.rehearsal = true
+	for _, s := range c.Servers {
+		if s.Free = s.Free.Pooled(s.Disks); s.Presence == Unknown { // that lasts only for a moment
+			s.Presence = Ready
+		}
+	}
+	return c
+}
+
+// A drainCheck counts what a rehearsal leaves on the draining servers.
+type drainCheck struct {
+	volumes, homeless int
+	lacking           int64  // bytes of the pieces that lack only space
+	on, example       string // the first piece without a place
+	advice            string
+	narrows           bool
+}
+
+// CheckDrain rehearses the repairs and then the drains of some units. It returns ErrNoSpace or ErrRefused unless all pieces on the draining
+// servers fit elsewhere, if necessary with narrower schemes. A drain that has begun needs no margin, so that it does not pause at once.
+func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) error {
+	var check drainCheck
+	for _, f := range units {
+		copies, shards := f.groups(nil)
+		for _, p := range slices.Concat(copies.pieces, shards.pieces) {
+			if p.state >= absent && !p.on.Draining {
+				if places, err := f.placesFor(p); err == nil {
+					f.assume(p, places[0])
+				}
+			}
+		}
+	}
+	for _, f := range units {
+		check.drain(f)
+	}
+	if check.homeless > 0 {
+		if check.advice == "" {
+			check.advice = fmt.Sprintf("the other disks lack %s. Add a disk, or delete data", amount.Bytes(uint64(check.lacking)))
+		}
+		return fmt.Errorf("%w for %d of the %d volumes on %s, such as %s: %s", node.ErrNoSpace, check.homeless, check.volumes, check.on, check.example, check.advice)
+	}
+	if !check.narrows {
+		return nil
+	}
+	if c.units() < 2*c.Losses+1 {
+		return fmt.Errorf("%w: without %s, the store has %d disks or machines, and needs %d to survive the loss of %d. Add a disk first, or lower "+
+			"that number with weed disk survive", node.ErrRefused, check.on, c.units(), 2*c.Losses+1, c.Losses)
+	}
+	u, margin := &future{from: c.Default, to: c.Default}, c.VolumeBytes
+	if begun {
+		margin = 0
+	}
+	if !c.Flag.Encodes() { // volumes with a policy of their own are narrowed all the same
+		c.Flag = state.Policy{Mode: state.Auto}
+	}
+	if u.foresee(c, all); u.lacking(margin) > 0 {
+		return fmt.Errorf("%w for the shards on %s: they need a narrower scheme, and the other disks lack %s for that. Add a disk, or delete data",
+			node.ErrNoSpace, check.on, amount.Bytes(u.lacking(margin)))
+	}
+	return nil
+}
+
+func (check *drainCheck) drain(f *Facts) {
+	copies, shards := f.groups(nil)
+	scheme, surplus := f.Volume.Coding().Code.Scheme, len(f.Members)-f.Volume.Copies()
+	concerned, homeless := 0, 0
+	for _, p := range slices.Concat(copies.pieces, shards.pieces) {
+		if !p.on.Draining {
+			continue
+		}
+		if concerned = 1; check.example == "" {
+			check.on = p.on.Address
+		}
+		places, err := f.placesFor(p)
+		var advice string
+		switch {
+		case p.code == 0 && surplus > 0: // its successor is a member already
+			surplus--
+			continue
+		case err == nil:
+			f.assume(p, places[0])
+			continue
+		case errors.Is(err, node.ErrNoSpace), p.code != 0 && f.hasServersFor(scheme) && !f.Depleted:
+			check.lacking += p.bytes
+		case p.code == 0:
+			advice = cmp.Or(f.machineHint(f.replacing(p.on.Name)), "add servers or slots")
+		case f.hasServersFor(scheme):
+			advice = err.Error()
+		case f.mayNarrow():
+			check.narrows = true
+			continue
+		default:
+			advice = fmt.Sprintf("each of the %d shards of %s needs a volume server of its own. Add a server, or give the volumes a smaller scheme "+
+				"with erasure.set", scheme.Shards(), scheme)
+		}
+		if homeless = 1; check.example == "" {
+			check.example, check.advice = fmt.Sprintf("volume %d of replication %s", f.ID, f.Volume.Asked()), advice
+		}
+	}
+	check.volumes, check.homeless = check.volumes+concerned, check.homeless+homeless
+}
+
+// mayNarrow reports whether the volume's policy allows a scheme for which there are enough servers.
+func (f *Facts) mayNarrow() bool {
+	if policy, _ := f.PolicyOf(f.Volume); policy.Mode == state.Named {
+		return f.hasServersFor(policy.Scheme)
+	}
+	return slices.ContainsFunc(f.autoSchemesFor(f.Volume.Asked()), f.hasServersFor)
+}

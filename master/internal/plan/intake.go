@@ -1,0 +1,32 @@
+package plan
+
+import "weed/internal/cluster/space"
+
+// measureIntake sets intake, tight and refusing, for new blobs with so many copies. They describe the whole store, so one small disk
+// does not make it tight.
+func (c *Cluster) measureIntake(copies int) {
+	spare, servers, machines := c.pool(func(s *Server) int64 { return s.Free.Spare })
+	c.Intake = spare.Fits(space.Copies(copies, machines))
+	var mean space.Free
+	for _, s := range servers {
+		mean.Volume += s.Free.Volume / int64(len(servers))
+	}
+	mean.Spare = c.Intake / int64(max(len(servers), 1)) * int64(copies)
+	c.Tight, c.Refusing, c.VolumeBytes = mean.Tight(), c.Intake == 0, mean.Volume
+}
+
+// isDueEarly reports whether an open volume is closed and encoded to gain space.
+func (f *Facts) isDueEarly() bool {
+	fullBytes, onFull, onTight := int64(f.SizeLimitBytes), false, false
+	for i := range f.Members {
+		if s := f.Server(f.Members[i].Name); s.Presence >= Unknown {
+			fullBytes, onFull, onTight = min(fullBytes, s.Free.Volume), onFull || s.Free.Full(), onTight || s.Free.Tight()
+		}
+	}
+	if int64(f.LiveBytes()) > fullBytes/shareOfFullSize {
+		return onFull || onTight && f.Losses > 0
+	}
+	// A smaller volume gains little, and stays a volume with all its files and records. In a full store that would never end. But while
+	// other disks have space, no more volumes come to the full disk.
+	return onFull && f.Losses > 0 && !f.Tight && !f.nearlyEmpty()
+}

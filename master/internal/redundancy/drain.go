@@ -1,0 +1,175 @@
+package redundancy
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/task/outage"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/plan"
+	"weed/master/state"
+)
+
+// Drains marks servers as leaving. The marks are in the records, so a new leader continues.
+type Drains struct {
+	c *Controller
+
+	changing  sync.Mutex       // held during a check, and while marks are recorded
+	following sync.Mutex       // guards marked
+	marked    []state.ServerID // in the topology
+
+	// Controller.mu guards these.
+	recording []state.ServerID // count as marked already, so that no piece moves between the disks of a machine that leaves
+	paused    error
+}
+
+// Begin begins to empty some servers. With dry it only checks. The error is ErrNoSpace or ErrRefused unless all their pieces fit elsewhere.
+func (d *Drains) Begin(names []state.ServerID, dry bool) error {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	if dry {
+		return d.check(names, false)
+	}
+	marked := d.c.term.Machine.View().Draining()
+	names = slices.DeleteFunc(slices.Clone(names), func(name state.ServerID) bool { return slices.Contains(marked, name) })
+	if err := d.check(names, false); err != nil {
+		return err
+	}
+	d.set(func() { d.recording = names })
+	defer d.set(func() { d.recording = nil })
+	return d.record(names, true)
+}
+
+// End cancels the drains of some servers. Pieces that were moved stay where they are.
+func (d *Drains) End(names ...state.ServerID) error { return d.record(names, false) }
+
+func (d *Drains) set(change func()) {
+	d.c.mu.Lock()
+	defer d.c.mu.Unlock()
+	change()
+}
+
+func (d *Drains) record(names []state.ServerID, on bool) error {
+	defer d.follow()
+	for _, name := range names {
+		if _, err := node.Propose(d.c.term.Ctx, d.c.term.Store, state.SetDraining(name, on)); err != nil {
+			return fmt.Errorf("record whether server %s is to be drained: %w", d.c.term.AddressOf(name), err)
+		}
+	}
+	return nil
+}
+
+// follow gives the topology the marks on record.
+func (d *Drains) follow() {
+	d.following.Lock()
+	defer d.following.Unlock()
+	t, wanted := d.c.term, d.c.term.Machine.View().Draining()
+	for _, name := range slices.Concat(d.marked, wanted) {
+		if on := slices.Contains(wanted, name); on != slices.Contains(d.marked, name) {
+			t.Tree.Drain(string(name), on)
+			t.Log.Info("the drain of a server has begun or ended", "server", t.AddressOf(name), "draining", on)
+		}
+	}
+	d.marked = wanted
+}
+
+// held returns the volumes with a member or a recorded shard on some servers.
+func held(view *state.View, names []state.ServerID) idSet {
+	ids := idSet{}
+	for _, name := range names {
+		view.VolumesOn(name)(ids.add)
+		view.ShardsOn(name)(ids.add)
+	}
+	return ids
+}
+
+// check rehearses the drain of some servers, together with the repairs and the drains that run.
+func (d *Drains) check(names []state.ServerID, begun bool) error {
+	c, view := d.c, d.c.term.Machine.View()
+	if len(held(view, names)) == 0 {
+		return nil
+	}
+	servers, ids := c.look().Rehearse(), held(view, slices.Concat(names, view.Draining()))
+	for _, name := range names {
+		servers.Server(name).Draining = true
+	}
+	c.eachUnit(func(u *unit) {
+		if u.backlog(wire.WorkRepair).Kind != "" {
+			ids.put(u.id, true)
+		}
+	})
+	var units []*plan.Facts
+	for _, id := range slices.Sorted(maps.Keys(ids)) {
+		if f, served := c.forRehearsal(servers, id); served {
+			units = append(units, f)
+		}
+	}
+	return servers.CheckDrain(units, c.everything(servers), begun)
+}
+
+var drainPaused = outage.Kind{Began: "the drain is paused", Over: "the drain is no longer paused"}
+
+// review pauses the drains for as long as they would be refused. Otherwise they would fill the other disks, and stop all writes.
+func (d *Drains) review() {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	if t := d.c.term; !t.Warming() {
+		err := d.check(t.Machine.View().Draining(), true)
+		if t.Troubles.Note(&drainPaused, nil, err); err != nil {
+			err = fmt.Errorf("it is paused until it can finish: %s", strings.TrimPrefix(err.Error(), node.ErrRefused.Error()+": "))
+		}
+		d.set(func() { d.paused = err })
+	}
+}
+
+// DrainReport is the progress of a drain.
+type DrainReport struct {
+	Server   string               `json:"server"`
+	Draining bool                 `json:"draining"`
+	Left     int                  `json:"left"`   // volumes of which it has a copy or a shard
+	Strays   int                  `json:"strays"` // orphan replicas, which are not moved
+	Moving   []Progress           `json:"moving"`
+	Stuck    []client.StuckVolume `json:"stuck"` // the first few volumes that can't leave now
+}
+
+// Report returns the progress of the drain of some servers.
+func (d *Drains) Report(names []state.ServerID) DrainReport {
+	c, t, view := d.c, d.c.term, d.c.term.Machine.View()
+	r := DrainReport{Server: strings.Join(t.AddressesOf(names), ", "), Draining: true, Moving: []Progress{}, Stuck: []client.StuckVolume{}}
+	left := held(view, names)
+	for _, name := range names {
+		r.Draining = r.Draining && t.Tree.Draining(string(name))
+		for _, s := range c.inventory.on(name) { // a member may still read from the old place
+			if v, ok := view.Volume(blob.VolumeID(s.ID)); ok && v.Coding().Code.ID == s.Code && t.Tree.Serves(string(name)) {
+				left.put(v.ID, true)
+			}
+		}
+	}
+	c.eachUnit(func(u *unit) {
+		switch _, here := left[u.id]; {
+		case slices.Contains(names, u.memory.Transfer.From), here && u.memory.Transfer.IsOpen():
+			r.Moving = append(r.Moving, c.progressOf(u))
+		case here && u.doing != "":
+			r.Moving = append(r.Moving, Progress{VolumeID: u.id, From: r.Server, Doing: u.doing, Bytes: u.bytes})
+		case here:
+			if why := cmp.Or(plan.WithRemedy(d.paused), u.backlog(wire.WorkDrain).Stuck, u.failure[ofShards], u.outlook.Waits); why != "" {
+				r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(u.id), Reason: why})
+			}
+		}
+	})
+	slices.SortFunc(r.Stuck, func(a, b client.StuckVolume) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
+	r.Left, r.Stuck = len(left), r.Stuck[:min(len(r.Stuck), maxStuck)]
+	for _, o := range t.Tree.Strays(0) {
+		if slices.Contains(names, state.ServerID(o.At.Name)) {
+			r.Strays++
+		}
+	}
+	return r
+}

@@ -1,0 +1,63 @@
+package redundancy
+
+import (
+	"errors"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"weed/internal/wire"
+	"weed/master/internal/groups"
+	"weed/master/internal/plan"
+	"weed/master/internal/recovery"
+	"weed/master/internal/term/termtest"
+)
+
+// A server that has a copy, and has not reported it, has not failed. When the move is given up, its copy stays and it is not avoided.
+func TestUnreportedCopyOutlastsTheMove(t *testing.T) {
+	servers := func(w http.ResponseWriter, r *http.Request) {
+		switch r.URL.Path {
+		case wire.PathVolumeCreate:
+			w.WriteHeader(http.StatusConflict)
+		case wire.PathVolumeDelete:
+			t.Error("a copy is deleted")
+		}
+	}
+	f := termtest.New(t)
+	primary, other := httptest.NewServer(http.HandlerFunc(servers)), httptest.NewServer(http.HandlerFunc(servers))
+	defer primary.Close()
+	defer other.Close()
+	from, to := f.Join(primary.Listener.Addr().String()), f.Join(other.Listener.Addr().String())
+	f.Volumes(1, from)
+	c := New(f.Term, recovery.New(f.Term, nil, f.Machine.View()), groups.New(f.Term), func() bool { return false })
+	c.Start()
+	follow := func() (Progress, error) {
+		return c.Follow(1, from, to, func() (bool, error) { return c.MoveCopy(1, from, to) })
+	}
+	const waits = "has a copy that it has yet to report"
+	if _, err := follow(); err != nil {
+		t.Fatal(err)
+	}
+	f.Settle()
+	if p, err := follow(); err != nil || !strings.Contains(p.Doing, waits) {
+		t.Fatalf("%+v, %v", p, err)
+	}
+	if open := c.peek(1).memory.Transfer; open.Made || open.Tried {
+		t.Fatalf("%+v", open)
+	}
+	f.Pass(plan.StallTimeout + f.Cfg.Pulse)
+	if c.TransferOf(1) != nil {
+		t.Fatal("the move was not given up")
+	}
+	if len(c.peek(1).memory.Notes) > 0 {
+		t.Error("the server is avoided")
+	}
+	var failed *CopyError
+	if _, err := follow(); !errors.As(err, &failed) || !strings.Contains(err.Error(), waits) {
+		t.Errorf("the move has ended with %v", err)
+	}
+	if _, err := follow(); err != nil { // the error is reported once
+		t.Error(err)
+	}
+}

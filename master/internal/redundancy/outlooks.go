@@ -1,0 +1,196 @@
+package redundancy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/plan"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// This file reports the outlooks that the rounds have left. It decides nothing.
+
+// maxStuck bounds the volumes that a report names.
+const maxStuck = 20
+
+// peek returns a copy of a unit, which is zero for a unit at rest. The caller must not use its rests.
+func (c *Controller) peek(id blob.VolumeID) (u unit) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return *cmp.Or(c.units[id], &u)
+}
+
+// eachUnit visits the units that are not at rest, with c.mu held.
+func (c *Controller) eachUnit(visit func(*unit)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, u := range c.units {
+		visit(u)
+	}
+}
+
+// backlog returns what both groups have left of a kind of work. It is zero if that is nothing.
+func (u *unit) backlog(kind wire.WorkKind) (sum plan.Backlog) {
+	for _, b := range u.outlook.Backlog {
+		if b.Kind == kind {
+			sum = plan.Backlog{Kind: kind, Bytes: sum.Bytes + b.Bytes, Stuck: cmp.Or(b.Stuck, sum.Stuck)}
+		}
+	}
+	return sum
+}
+
+// Summary sums up the outlooks of all units.
+type Summary struct {
+	Work      map[wire.WorkKind]wire.Work // without rates. A drain has no bytes here, because the servers report them
+	Transfers []Progress                  // by volume
+	Degraded  []blob.VolumeID             // volumes that lack shards, or records which an orphan replica has
+
+	MissingShards int // or damaged
+	Unreadable    int // volumes that have too few shards for some of their blobs
+	Behind        int // volumes that lack records which an orphan replica has
+	Unproven      int // orphan replicas that no volume needs, and that only an operator removes
+	Decisions     int // how often the rounds have asked the planner
+
+	advancing map[wire.WorkKind]bool
+}
+
+// Summary names the first volume that is stuck in each kind of work.
+func (c *Controller) Summary() Summary {
+	s := Summary{Work: map[wire.WorkKind]wire.Work{}, advancing: map[wire.WorkKind]bool{}}
+	kinds := [...]wire.WorkKind{wire.WorkRepair, wire.WorkDrain, wire.WorkEncoding}
+	var sums [len(kinds)]struct {
+		wire.Work
+		first    blob.VolumeID
+		advances bool
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, u := range c.units {
+		for _, b := range u.outlook.Backlog {
+			sum := &sums[slices.Index(kinds[:], b.Kind)]
+			if sum.LeftBytes += b.Bytes; b.Stuck == "" {
+				sum.advances = true
+			} else if sum.first == 0 || id <= sum.first {
+				sum.first, sum.Stuck = id, fmt.Sprintf("volume %d waits: %s", id, b.Stuck)
+			}
+		}
+		if s.count(u); u.memory.Transfer.IsOpen() {
+			s.Transfers = append(s.Transfers, c.progressOf(u))
+		}
+	}
+	for i, kind := range kinds {
+		s.Work[kind], s.advancing[kind] = sums[i].Work, sums[i].advances
+	}
+	if c.Drains.paused != nil && len(c.term.Machine.View().Draining()) > 0 {
+		s.Work[wire.WorkDrain], s.advancing[wire.WorkDrain] = wire.Work{Stuck: c.Drains.paused.Error()}, false
+	}
+	s.Work[wire.WorkBalance], s.Decisions = wire.Work{LeftBytes: c.balancer.leftBytes()}, c.decisions
+	slices.SortFunc(s.Transfers, func(a, b Progress) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
+	return s
+}
+
+func (s *Summary) count(u *unit) {
+	behind := len(u.memory.Notes) > 0 && len(u.with(wire.OrphanAhead)) > 0
+	if behind {
+		s.Behind++
+	}
+	if len(u.memory.Notes) > 0 && !u.memory.Transfer.IsOpen() && u.backlog(wire.WorkRepair).Kind == "" {
+		s.Unproven += len(u.with(wire.OrphanUnproven))
+	}
+	if behind || u.outlook.Trouble != "" {
+		s.Degraded = append(s.Degraded, u.id)
+	}
+	if u.outlook.Trouble != "" { // otherwise no member reads from the missing shards
+		if s.MissingShards += u.outlook.Missing; u.outlook.Margin < 0 {
+			s.Unreadable++
+		}
+	}
+}
+
+// Diagnose says what is the matter with the shards of a volume.
+func (c *Controller) Diagnose(id blob.VolumeID) (d wire.Diagnosis) {
+	if o := c.peek(id).outlook; o.Trouble != "" {
+		if d = (wire.Diagnosis{Kind: wire.TroubleShardMissing, Reason: o.Trouble, Servers: o.MissingOn}); o.Margin < 0 {
+			d.Kind = wire.TroubleTooFewShards
+		}
+	}
+	return d
+}
+
+// Doing says what is being done about the members of a volume, "" if there is nothing to do.
+func (c *Controller) Doing(id blob.VolumeID) string {
+	u := c.peek(id)
+	_, lacking := c.term.Records.LackingSince(id)
+	switch wait := u.outlook.DelayedSince.Add(c.term.Cfg.RepairDelay).Sub(c.term.Now()).Round(time.Second); {
+	case u.memory.Transfer.IsOpen():
+		return c.progressOf(&u).Doing
+	case !lacking:
+		return ""
+	case u.outlook.RepairStuck != nil:
+		return "repair: not possible now: " + u.outlook.RepairStuck.Error()
+	case wait <= 0:
+		return "repair: waits for its turn"
+	case u.outlook.OnFullDisk: // the repair delay would mislead, because free space ends the wait at once
+		return "repair: the copy on the full disk catches up when that disk has space; otherwise it is replaced in " + wait.String()
+	default:
+		return "repair: begins in " + wait.String()
+	}
+}
+
+// backlog reports the work on some volumes. whyStuck is asked about the volumes without a transfer, and may return "".
+func (c *Controller) backlog(ids []blob.VolumeID, whyStuck func(blob.VolumeID, *unit) string) client.Backlog {
+	b := client.Backlog{Left: len(ids), Copying: []client.Copying{}, Stuck: []client.StuckVolume{}}
+	var u unit
+	for _, id := range ids {
+		if u = c.peek(id); u.memory.Transfer.IsOpen() {
+			p := c.progressOf(&u)
+			b.Copying = append(b.Copying, client.Copying{VolumeID: uint32(id), From: p.From, To: p.To, Doing: p.Doing, Bytes: p.Bytes, Of: p.Of})
+		} else if len(b.Stuck) < maxStuck {
+			if reason := whyStuck(id, &u); reason != "" {
+				b.Stuck = append(b.Stuck, client.StuckVolume{VolumeID: uint32(id), Reason: reason})
+			}
+		}
+	}
+	return b
+}
+
+// Changes reports the selected volumes whose placement is being changed.
+func (c *Controller) Changes(selects func(*state.Volume) bool) client.Backlog {
+	ids := slices.DeleteFunc(c.term.Records.Changing(), func(id blob.VolumeID) bool {
+		v, ok := c.term.Machine.Volume(id)
+		return !ok || !selects(v)
+	})
+	return c.backlog(ids, func(_ blob.VolumeID, u *unit) string {
+		return cmp.Or(plan.WithRemedy(u.outlook.ChangeStuck), u.failure[ofCopies])
+	})
+}
+
+// RepairAll ends the repair delay of all pieces that are missing now. It reports the volumes that lack a copy, or have none in sync;
+// reasonOf says why a volume can't be read.
+func (c *Controller) RepairAll(reasonOf func(*state.Volume) string) client.Backlog {
+	t := c.term
+	t.AwaitServers()
+	c.mu.Lock()
+	c.hurry, c.agenda.hurried = t.Now(), true
+	c.mu.Unlock()
+	c.touch()
+	var ids []blob.VolumeID
+	for _, one := range t.Tree.Troubled() {
+		// This includes volumes with a member that has lost its disk, and is about to be left out.
+		if one.Trouble == topology.Incomplete || t.Tree.Unreadable(one.ID) {
+			ids = append(ids, one.ID)
+		}
+	}
+	return c.backlog(ids, func(id blob.VolumeID, u *unit) string {
+		if v, ok := t.Machine.Volume(id); ok && t.Tree.TroubleOf(id) == topology.Away {
+			return reasonOf(v)
+		}
+		return plan.WithRemedy(u.outlook.RepairStuck)
+	})
+}
