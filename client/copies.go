@@ -79,12 +79,30 @@ type Drain struct {
 // MoveVolume it is to be called until nothing is left. Errors: ErrNotFound when there is no such server,
 // ErrUnavailable, a *StatusError when there is no room elsewhere.
 func (c *Client) DrainServer(ctx context.Context, server string, undo bool) (answer Drain, err error) {
-	values := url.Values{"server": {server}}
-	if undo {
+	return c.Drain(ctx, DrainOrder{Server: server, Undo: undo})
+}
+
+// A DrainOrder names either a server, or a machine by its name or its host.
+type DrainOrder struct {
+	Server, Machine string
+	Undo            bool
+	DryRun          bool // the masters only check that everything fits elsewhere
+}
+
+// Drain is DrainServer, also for all servers of a machine at once. Masters up to 0.6.0 know neither machines nor dry runs here, and change nothing.
+func (c *Client) Drain(ctx context.Context, order DrainOrder) (answer Drain, err error) {
+	path, kind, name := "/server/drain", "server", order.Server
+	if order.Machine != "" {
+		kind, name = "machine", order.Machine
+	}
+	values := url.Values{kind: {name}}
+	if order.DryRun {
+		path += "/check"
+	} else if order.Undo {
 		values.Set("undo", "true")
 	}
-	if err := c.tellMaster(ctx, "/server/drain?"+values.Encode(), &answer); err != nil {
-		return Drain{}, fmt.Errorf("drain server %s: %w", server, err)
+	if err := c.tellMaster(ctx, path+"?"+values.Encode(), &answer); err != nil {
+		return Drain{}, fmt.Errorf("drain %s %s: %w", kind, name, err)
 	}
 	return answer, nil
 }

@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 	"time"
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // pollEvery is how often the masters are asked how far they are.
@@ -32,7 +32,7 @@ var copyCommands = []Spec{
 	},
 	{
 		Name: "volume.balance", Short: "Move volumes until the slots of all servers are used evenly.",
-		Long: "It also moves shards of erasure-coded volumes, until the servers hold them in proportion to their slots.\n" +
+		Long: "It also moves shards of erasure-coded volumes, as far as the store then takes more data. With -survive, the masters do that by themselves.\n" +
 			"At last it moves volumes between the disks of each server, until these are filled evenly.",
 		Example: "volume.balance -dryRun",
 		New:     func() Command { return new(volumeBalance) },
@@ -55,9 +55,9 @@ var copyCommands = []Spec{
 	},
 	{
 		Name: "server.drain", Args: "server", Short: "Move everything off a volume server, so that you can remove it.",
-		Long: "The server gets no new data meanwhile. If you interrupt the command, the drain continues until the leader changes.\n" +
-			"The drain is refused if the other servers have too little free space. Shards move too, and each needs a server\n" +
-			"without another shard of its volume.",
+		Long: "The server gets no new data meanwhile. If you interrupt the command, the drain continues.\n" +
+			"The drain is refused if the other servers have too little free space, and pauses if that happens later. Shards move too,\n" +
+			"and each needs a server without another shard of its volume.",
 		Example: "server.drain 127.0.0.1:8083", Complete: completeServers,
 		New: func() Command { return new(serverDrain) },
 	},
@@ -297,7 +297,9 @@ func (c *volumeBalance) Run(ctx context.Context, e *Env) error {
 		}
 	}
 	return errors.Join(c.print(e, report, func(w io.Writer) {
-		report.writeVolumes(w, c.dry)
+		if !writeOwnBalance(ctx, e, w) || len(report.Moves) > 0 {
+			report.writeVolumes(w, c.dry)
+		}
 		report.writeShards(w, c.dry)
 		report.writeDisks(w, c.dry)
 	}), failed)
@@ -334,81 +336,16 @@ func (r *balanceReport) writeShards(w io.Writer, dry bool) {
 	}
 }
 
-type serverDrain struct {
-	output
-	undo   bool
-	server string
-}
-
-func (c *serverDrain) Flags(f *Flags) {
-	f.Switch(&c.undo, "undo", "Use the server again. What has been moved stays where it is.")
-	c.output.Flags(f)
-}
-
-func (c *serverDrain) Check(args []string) (err error) {
-	c.server, err = oneArg(args, "the host:port of a server is")
-	return err
-}
-
-// idlePolls is how often in a row nothing may move before server.drain ends.
-const idlePolls = 60
-
-func (c *serverDrain) Run(ctx context.Context, e *Env) (err error) {
-	if c.server, err = e.findServer(ctx, c.server); err != nil {
-		return err
+// writeOwnBalance reports whether the masters balance the shards by themselves, and says how far they are.
+func writeOwnBalance(ctx context.Context, e *Env, w io.Writer) bool {
+	o, err := e.Client.Overview(ctx)
+	if err != nil || o.Survive.Losses == 0 || o.DataShards == 0 {
+		return false
 	}
-	if c.undo {
-		d, err := e.Client.DrainServer(ctx, c.server, true)
-		if err != nil {
-			return explain(err)
-		}
-		return c.print(e, d, func(w io.Writer) { fmt.Fprintf(w, "%s is used again.\n", c.server) })
+	left := "No move is due now."
+	if i := slices.IndexFunc(o.Work, func(work wire.Work) bool { return work.Kind == wire.WorkBalance }); i >= 0 {
+		left = size(o.Work[i].LeftBytes) + " are left to move: weed status shows the progress."
 	}
-	var d client.Drain
-	idle := 0
-	err = e.poll(ctx, func() (progress string, done bool, err error) {
-		before := d.Left
-		if d, err = e.Client.DrainServer(ctx, c.server, false); err != nil {
-			return "", false, err
-		}
-		if idle++; len(d.Moving) > 0 || d.Left != before {
-			idle = 0
-		}
-		if idle >= idlePolls {
-			return "", false, c.stuck(&d)
-		}
-		return drainProgress(&d), d.Left == 0 && len(d.Moving) == 0, nil
-	})
-	if err != nil {
-		return err
-	}
-	return c.print(e, d, func(w io.Writer) {
-		fmt.Fprintf(w, "%s holds no volume any more and can be stopped.\n", c.server)
-		if d.Strays > 0 {
-			fmt.Fprintf(w, "It has %s that no volume needs: volume.list -server=%s\n", count(d.Strays, "orphan replica", "orphan replicas"), c.server)
-		}
-	})
-}
-
-func drainProgress(d *client.Drain) string {
-	var moving []string
-	for _, m := range d.Moving {
-		moving = append(moving, fmt.Sprint(m.VolumeID))
-	}
-	slices.SortFunc(moving, naturally)
-	moving = slices.Compact(moving) // a volume's copy and its shard may move at once
-	text := count(d.Left, "volume") + " left"
-	if len(moving) > 0 {
-		text += ", moving " + strings.Join(moving, " ")
-	}
-	return text
-}
-
-// stuck says why nothing moves.
-func (c *serverDrain) stuck(d *client.Drain) error {
-	text := fmt.Sprintf("%s left on %s, and there is no progress", count(d.Left, "volume"), c.server)
-	if len(d.Stuck) > 0 {
-		text += fmt.Sprintf("; volume %d: %s", d.Stuck[0].VolumeID, d.Stuck[0].Reason)
-	}
-	return errors.New(text)
+	fmt.Fprintln(w, "With -survive, the store moves shards by itself, as far as it then takes more data.", left)
+	return true
 }

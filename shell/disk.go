@@ -24,9 +24,9 @@ var diskCommands = []Spec{
 		New:     func() Command { return new(diskList) },
 	},
 	{
-		Name: "disk.drain", Args: "[server] directory", Short: "Move everything on a disk to the other disks, so that you can remove it.",
+		Name: "disk.drain", Args: "[server] directory | machine", Short: "Move everything on a disk or a machine to the other disks, so that you can remove it.",
 		Long: "Reads and writes continue. The server goes on if you interrupt the command, and after a restart. At the end the disk can be\n" +
-			"unmounted. The server may be left out if only one server has that directory.",
+			"unmounted. The server may be left out if only one server has that directory. A machine is given by its host, as weed status shows it.",
 		Example: "disk.drain /mnt/disk2", Complete: completeDisks,
 		New: func() Command { return new(diskDrain) },
 	},
@@ -141,6 +141,8 @@ func (c *oneDisk) Check(args []string) (err error) {
 	return err
 }
 
+var errNoDirectory = errors.New("no server has the directory")
+
 // find completes the server, and returns what is known of the disk.
 func (c *oneDisk) find(ctx context.Context, e *Env) (found wire.Disk, err error) {
 	list, err := e.disks(ctx)
@@ -162,7 +164,7 @@ func (c *oneDisk) find(ctx context.Context, e *Env) (found wire.Disk, err error)
 	switch servers = slices.Compact(servers); {
 	case c.server != "": // that server knows other spellings of the path
 	case len(servers) == 0:
-		return found, fmt.Errorf("no server has the directory %q: %s shows the directories", c.dir, e.advice.Name("disk.list"))
+		return found, fmt.Errorf("%w %q: %s shows the directories", errNoDirectory, c.dir, e.advice.Name("disk.list"))
 	case len(servers) > 1:
 		return found, fmt.Errorf("%s have the directory %q: name one of these servers before it", strings.Join(servers, ", "), c.dir)
 	default:
@@ -187,11 +189,11 @@ func (c *oneDisk) send(ctx context.Context, e *Env, command wire.DiskCommand, fo
 
 type diskDrain struct {
 	oneDisk
-	undo bool
+	drainFlags
 }
 
 func (c *diskDrain) Flags(f *Flags) {
-	f.Switch(&c.undo, "undo", "Use the disk again. What has been moved stays where it is.")
+	c.add(f, "disk")
 	c.output.Flags(f)
 }
 
@@ -199,11 +201,16 @@ func (c *diskDrain) Flags(f *Flags) {
 const stuckPolls = 5
 
 func (c *diskDrain) Run(ctx context.Context, e *Env) error {
-	if _, err := c.find(ctx, e); err != nil {
+	if _, err := c.find(ctx, e); errors.Is(err, errNoDirectory) && c.dir != "" && !strings.Contains(c.dir, "/") {
+		return (&serverDrain{output: c.output, drainFlags: c.drainFlags, server: c.dir, isMachine: true}).Run(ctx, e)
+	} else if err != nil {
 		return err
 	}
 	if _, own := c.onMachine(ctx, e); own {
 		return c.drainServer(ctx, e)
+	}
+	if c.dry {
+		return errors.New("-dryRun is for a machine, or for a disk of -disks. A server with -dir moves the data among its own disks")
 	}
 	if c.undo {
 		return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskUndrain}, "%s on %s is used again.\n")

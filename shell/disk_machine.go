@@ -38,9 +38,13 @@ func (c *oneDisk) isDraining(ctx context.Context, e *Env) bool {
 
 // drainServer is disk.drain for a disk that has a volume server of its own.
 func (c *diskDrain) drainServer(ctx context.Context, e *Env) error {
+	drain := &serverDrain{output: c.output, drainFlags: c.drainFlags, server: c.server}
+	if c.dry {
+		return drain.Run(ctx, e)
+	}
 	quiet := *e
 	quiet.Out = io.Discard
-	if err := (&serverDrain{server: c.server, undo: c.undo}).Run(ctx, &quiet); err != nil {
+	if err := drain.Run(ctx, &quiet); err != nil {
 		return err
 	}
 	d, _ := c.onMachine(ctx, e)
