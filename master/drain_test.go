@@ -3,6 +3,7 @@ package master
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
@@ -109,4 +110,33 @@ func TestMoveKeepsACopyThatIsAhead(t *testing.T) {
 	f.pulses(3, a, b, others[0])
 	f.post(order).want(t, 500, "acknowledged writes that the volume lacks")
 	f.expect("the old copy to stay", b.holds() == 1)
+}
+
+func TestPausedDrainHoldsUpNoOtherDrain(t *testing.T) {
+	f := start(t, nil)
+	a, b, others := paired(f, 1)
+	d, e := f.joined("dc1", "r2", 7), f.joined("dc1", "r2", 7)
+	f.get("/vol/grow?count=1&dataNode="+d.url).want(t, 200, "")
+	a.locked(func() { a.stuck = true })
+	f.post("/server/drain?server="+b.url).want(t, 200, "")
+	others[0].leave()
+	f.pulses(2, a, b, d, e)
+	f.get(wire.PathOverview).want(t, 200, "it is paused until it can finish")
+	f.post("/server/drain?server="+d.url).want(t, 200, "")
+	f.pulses(4, a, b, d, e)
+	f.expect("the second drain to end", d.holds() == 0)
+}
+
+// The server was left out of its group during a restart. Its volume still needs another copy before the server can go.
+func TestDrainOfAFormerMember(t *testing.T) {
+	f := start(t, func(c *Config) { c.RepairDelay = time.Hour })
+	a, b, others := paired(f, 1)
+	b.leave()
+	a.drop(1, b.url)
+	a.locked(func() { a.stuck = true })
+	f.post("/server/drain?server="+b.url).want(t, 200, "")
+	b.comeBack()
+	f.post("/server/drain?server="+b.url).want(t, 200, `"left":1,"strays":0`)
+	a.locked(func() { a.stuck = false })
+	f.awaits(1, []*volumeServer{a, others[0]}, b)
 }

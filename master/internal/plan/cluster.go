@@ -33,6 +33,7 @@ type Server struct {
 	Codes            bool // it can hold shards
 	Outdated         bool // it lacks wire.Shards.Feeds
 	Draining         bool
+	Paused           bool // its drain would be refused now
 	FreeSlots        int
 	Up               bool        // it has reported, or a new leader still expects its report
 	Free             space.Free  // without the claims of jobs: see Facts.free
@@ -60,7 +61,6 @@ type Cluster struct {
 	// Warming says that servers may not have reported to this leader yet, and CatchingUp that its records may be older than the copies.
 	// Blind includes both, and the wait for servers after a loss of the records.
 	Warming, CatchingUp, Blind bool
-	DrainPaused                error // why the drains would be refused now
 	Load                       *Load // nil if capacity does not matter
 	rehearsal                  bool  // recent failures do not matter either
 
@@ -120,13 +120,14 @@ func (c *Cluster) AwaitsLists() bool {
 // Resembles reports whether a unit at rest in one cluster is also at rest in another, unless it MayBecomeDue.
 func (c *Cluster) Resembles(other *Cluster) bool {
 	return c.Flag == other.Flag && c.Growing == other.Growing && c.Refusing == other.Refusing && c.Blind == other.Blind &&
-		c.Warming == other.Warming && c.Machines.Equal(other.Machines) && (c.DrainPaused == nil) == (other.DrainPaused == nil) &&
+		c.Warming == other.Warming && c.Machines.Equal(other.Machines) &&
 		slices.EqualFunc(c.Servers, other.Servers, func(a, b *Server) bool { return a.Resembles(b) && a.Free.Full() == b.Free.Full() })
 }
 
 // Resembles reports whether a server has kept its place and its state. It ignores that a list is unknown for a moment after each change.
 func (s *Server) Resembles(other *Server) bool {
-	return s.location() == other.location() && min(s.Presence, Unknown) == min(other.Presence, Unknown) && s.Draining == other.Draining
+	return s.location() == other.location() && min(s.Presence, Unknown) == min(other.Presence, Unknown) && s.Draining == other.Draining &&
+		s.Paused == other.Paused
 }
 
 // MayBecomeDue reports whether time or free space alone may give a volume something to do.

@@ -212,7 +212,8 @@ func (c *coded) rebuild() {
 
 // holdsBack reports whether a shard stays on its draining holder for now. A move is wasted if the volume needs a narrower scheme anyway.
 func (c *coded) holdsBack(number int) bool {
-	return c.Server(c.code.Holders[number]).Draining && (c.DrainPaused != nil || c.spansDrain() && c.mayNarrow())
+	holder := c.Server(c.code.Holders[number])
+	return holder.Draining && (holder.Paused || c.spansDrain() && c.mayNarrow())
 }
 
 func (c *coded) build(number int) {

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"weed/internal/blob"
@@ -30,8 +29,8 @@ func (d *decision) tendCopies() {
 	}
 	switch {
 	case busy:
-	case d.Volume.Change.Pending():
-		if d.ChangeStuck = d.change(); d.ChangeStuck != nil {
+	case d.Volume.Change.Pending(): // a drain must not wait for its last steps, which a failing disk may never take
+		if d.ChangeStuck = d.change(); d.ChangeStuck != nil || d.Volume.Placement == d.Volume.Wanted() && len(d.Members) == d.Volume.Copies() {
 			d.moveLeaving()
 		}
 	case len(d.Members) > d.Volume.Copies():
@@ -47,8 +46,9 @@ func (d *decision) repair() bool {
 		d.add(d.begin(Transfer{Why: ForReturn}, d.Server(serverOf(o))))
 		return true
 	}
-	// A member that is being drained can't leave before the missing copy is there.
-	if d.LackingSince.After(d.Overdue) && !d.Memory.overdue && !d.anyDraining(d.Volume.Members) {
+	// A drain waits for the missing copy, and a copy that is being drained does not return.
+	drains := d.anyDraining(d.Volume.Members) || d.anyOrphan(func(o *topology.Stray) bool { return d.Server(serverOf(o)).Draining })
+	if d.LackingSince.After(d.Overdue) && !d.Memory.overdue && !drains {
 		d.DelayedSince, d.OnFullDisk = d.LackingSince, d.anyOrphan(d.isOnFullDisk)
 		return false
 	}
@@ -91,8 +91,8 @@ func (f *Facts) whyNoSource() error {
 		return node.ErrNoPrimary
 	case f.lostEnd():
 		return node.ErrLostEnd
-	case f.isOlder():
-		return fmt.Errorf("%w: its last copy is older than the volume was", node.ErrRefused)
+	case f.Older: // a second member would end the warning
+		return errOlder
 	}
 	return nil
 }
@@ -138,9 +138,8 @@ func (d *decision) moveLeaving() {
 	from, why := d.leaving()
 	d.Unfinished = d.Unfinished || from != ""
 	switch {
-	case from == "", why == ForDrain && d.DrainPaused != nil:
-	case d.lacksMember():
-		d.LeaveStuck = d.RepairStuck
+	case from == "", why == ForDrain && d.Server(from).Paused:
+	case d.lacksMember() && (why != ForDrain || d.RepairStuck == nil): // the repair comes first, if it is possible
 	// A drain does not wait for sound copies, because its disk may be about to fail.
 	case why == forSpread && (d.Warming || d.Volume.Change.Pending() || d.Volume.DiskVersion != 3 || d.areSound(0, "") != nil):
 	default:

@@ -67,7 +67,7 @@ func (d *decision) mayDeleteCopy(on *Server) error {
 	return d.areSound(keeps, on.Name)
 }
 
-var errOlder = errors.New("its copy is older than one that was there before: volume.list shows what to do")
+var errOlder = fmt.Errorf("%w: its last copy is older than the volume was: volume.list shows what to do", node.ErrRefused)
 
 // areSound returns nil if there are so many members beside one server, and each has all that is committed.
 func (f *Facts) areSound(members int, but state.ServerID) error {

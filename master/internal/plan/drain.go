@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
+	"strings"
 
 	"weed/internal/text/amount"
 	"weed/master/internal/node"
@@ -26,16 +28,17 @@ func (c *Cluster) Rehearse() *Cluster {
 // A drainCheck counts what a rehearsal leaves on the draining servers.
 type drainCheck struct {
 	volumes, homeless int
-	lacking           int64  // bytes of the pieces that lack only space
-	on, example       string // the first piece without a place
-	advice            string
-	narrows           bool
+	lacking           int64                   // bytes of the pieces that lack only space
+	on                []string                // the addresses of the servers
+	example, advice   string                  // for the first piece without a place
+	failed, narrows   map[state.ServerID]bool // the servers with such pieces, and with shards that need a narrower scheme
 }
 
 // CheckDrain rehearses the repairs and then the drains of some units. It returns ErrNoSpace or ErrRefused unless all pieces on the draining
 // servers fit elsewhere, if necessary with narrower schemes. A drain that has begun needs no margin, so that it does not pause at once.
-func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) error {
-	var check drainCheck
+// Paused drains are left out. failed has the servers whose drains can't finish.
+func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) (failed map[state.ServerID]bool, err error) {
+	check := drainCheck{failed: map[state.ServerID]bool{}, narrows: map[state.ServerID]bool{}}
 	for _, f := range units {
 		copies, shards := f.groups(nil)
 		for _, p := range slices.Concat(copies.pieces, shards.pieces) {
@@ -49,18 +52,25 @@ func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) e
 	for _, f := range units {
 		check.drain(f)
 	}
+	if err = check.narrowing(c, all, begun); err != nil {
+		maps.Copy(check.failed, check.narrows)
+	}
 	if check.homeless > 0 {
 		if check.advice == "" {
 			check.advice = fmt.Sprintf("the other disks lack %s. Add a disk, or delete data", amount.Bytes(uint64(check.lacking)))
 		}
-		return fmt.Errorf("%w for %d of the %d volumes on %s, such as %s: %s", node.ErrNoSpace, check.homeless, check.volumes, check.on, check.example, check.advice)
+		err = fmt.Errorf("%w for %d of the %d volumes on %s, such as %s: %s", node.ErrNoSpace, check.homeless, check.volumes, strings.Join(check.on, ", "), check.example, check.advice)
 	}
-	if !check.narrows {
+	return check.failed, err
+}
+
+func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], begun bool) error {
+	if len(check.narrows) == 0 {
 		return nil
 	}
 	if c.units() < 2*c.Losses+1 {
 		return fmt.Errorf("%w: without %s, the store has %d disks or machines, and needs %d to survive the loss of %d. Add a disk first, or lower "+
-			"that number with weed disk survive", node.ErrRefused, check.on, c.units(), 2*c.Losses+1, c.Losses)
+			"that number with weed disk survive", node.ErrRefused, strings.Join(check.on, ", "), c.units(), 2*c.Losses+1, c.Losses)
 	}
 	u, margin := &future{from: c.Default, to: c.Default}, c.VolumeBytes
 	if begun {
@@ -71,7 +81,7 @@ func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) e
 	}
 	if u.foresee(c, all); u.lacking(margin) > 0 {
 		return fmt.Errorf("%w for the shards on %s: they need a narrower scheme, and the other disks lack %s for that. Add a disk, or delete data",
-			node.ErrNoSpace, check.on, amount.Bytes(u.lacking(margin)))
+			node.ErrNoSpace, strings.Join(check.on, ", "), amount.Bytes(u.lacking(margin)))
 	}
 	return nil
 }
@@ -81,11 +91,11 @@ func (check *drainCheck) drain(f *Facts) {
 	scheme, surplus := f.Volume.Coding().Code.Scheme, len(f.Members)-f.Volume.Copies()
 	concerned, homeless := 0, 0
 	for _, p := range slices.Concat(copies.pieces, shards.pieces) {
-		if !p.on.Draining {
+		if !p.on.Draining || p.on.Paused {
 			continue
 		}
-		if concerned = 1; check.example == "" {
-			check.on = p.on.Address
+		if concerned = 1; !slices.Contains(check.on, p.on.Address) {
+			check.on = append(check.on, p.on.Address)
 		}
 		places, err := f.placesFor(p)
 		var advice string
@@ -103,13 +113,13 @@ func (check *drainCheck) drain(f *Facts) {
 		case f.hasServersFor(scheme):
 			advice = err.Error()
 		case f.mayNarrow():
-			check.narrows = true
+			check.narrows[p.on.Name] = true
 			continue
 		default:
 			advice = fmt.Sprintf("each of the %d shards of %s needs a volume server of its own. Add a server, or give the volumes a smaller scheme "+
 				"with erasure.set", scheme.Shards(), scheme)
 		}
-		if homeless = 1; check.example == "" {
+		if homeless, check.failed[p.on.Name] = 1, true; check.example == "" {
 			check.example, check.advice = fmt.Sprintf("volume %d of replication %s", f.ID, f.Volume.Asked()), advice
 		}
 	}

@@ -122,6 +122,9 @@ func (m *Memory) NoteCopies(s *Step, err error, now time.Time) (over bool) {
 	if err != nil && (s.Action == Command || s.Server != "" && (s.Server == t.To || s.Server == t.From)) {
 		t.Doing = err.Error()
 	}
+	if s.blames {
+		m.edit(t.To, func(n *Note) { n.failed = now })
+	}
 	switch s.Action {
 	case Begin:
 		*t, m.leftRack = *s.Transfer, cmp.Or(s.Transfer.leftRack, m.leftRack)
@@ -132,16 +135,12 @@ func (m *Memory) NoteCopies(s *Step, err error, now time.Time) (over bool) {
 		t.Compared = t.Compared || s.Server == t.To && err == nil
 	case Withdraw:
 		t.Withdrawn, t.Failure = true, s.Failure
-		m.edit(t.To, func(n *Note) {
-			if s.starved {
-				n.starved = now
-			} else if s.blames {
-				n.failed = now
-			}
-		})
+		if s.starved {
+			m.edit(t.To, func(n *Note) { n.starved = now })
+		}
 		return err != nil // the primary may go on, so the copy stays
 	case DeleteCopy:
-		if err == nil && !m.Notes[s.Server].starved.IsZero() {
+		if s.starved && err == nil { // its note may be gone already, because the server reports at once
 			m.overdue = true
 			m.edit(s.Server, func(n *Note) { *n = Note{} })
 		}

@@ -106,7 +106,7 @@ func (d *decision) settleOrphans() {
 		switch name, n, t := serverOf(o), d.noteOn(o), &d.Memory.Transfer; {
 		case name == t.To || name == t.From || !d.Owns(o) || !d.current(&d.Members[0]):
 		case d.mayDelete(d.copyOn(name)) == nil:
-			d.add(Step{Action: DeleteCopy, Server: name})
+			d.add(Step{Action: DeleteCopy, Server: name, starved: !n.starved.IsZero()})
 		case o.Silent:
 		case n.Of != d.StateOf(o) || n.Verdict == "" && d.Now.Sub(n.At) >= retryPulses*d.Pulse:
 			d.add(Step{Action: Compare, Server: name})

@@ -37,7 +37,7 @@ func (c *coded) replace() (ending bool) {
 		again = "compacting it for the scheme " + policy.Scheme.String()
 	case c.excess(c.code.Scheme, c.code.Holders) > 0 && len(c.Steps) == 0: // no move of a shard helps
 		again = "compacting it, because its shards are too close together for its replication"
-	case c.spansDrain() && c.DrainPaused == nil:
+	case c.spansDrain() && !slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).Paused }):
 		again = "compacting it for a narrower scheme, because a server is being drained"
 	case outdone:
 		again = "compacting it for the scheme " + better.String()

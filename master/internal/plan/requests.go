@@ -26,12 +26,14 @@ func (f *Facts) MoveCopy(from, to state.ServerID) (*Step, error) {
 		return nil, fmt.Errorf("%w: both servers have a copy that it needs", node.ErrRefused)
 	case !isTo && !isFrom:
 		return nil, fmt.Errorf("%w: %s has no copy of it", node.ErrRefused, f.Server(from).Address)
+	case f.Older:
+		return nil, errOlder
 	case !isTo:
 		if err := f.mayReplace(from, f.Server(to)); err != nil {
 			return nil, err
 		}
 	}
-	return new(f.begin(Transfer{From: from, Why: forMove, lacks: max(f.Volume.Copies()-len(f.Members), 0)}, f.Server(to))), nil
+	return new(f.begin(Transfer{From: from, Why: forMove}, f.Server(to))), nil
 }
 
 // mayReplace returns an error if a server can't take over the copy of a member.

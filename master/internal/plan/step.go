@@ -58,8 +58,8 @@ type Step struct {
 	Transfer *Transfer         // to begin
 	Copies   wire.ChangeCopies // to command
 	Failure  error             // why the transfer is withdrawn or ends
-	blames   bool              // the server of the copy that is withdrawn is avoided for a while
-	starved  bool              // the copy that is withdrawn can't catch up on its full disk
+	blames   bool              // the server of the new copy is avoided for a while
+	starved  bool              // the copy that is withdrawn or deleted can't catch up on its full disk
 }
 
 // Parts returns the orders of a step, each with its server.

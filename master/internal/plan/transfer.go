@@ -42,7 +42,7 @@ type Transfer struct {
 	To, From state.ServerID
 	Why      Purpose
 	wanted   blob.Placement // when it began
-	lacks    int            // copies that were missing already when an operator asked for a move
+	lacks    int            // copies that were missing already when a move began
 	Removes  bool           // To was a member from the start
 	leftRack place          // see Memory
 
@@ -76,6 +76,7 @@ func (f *Facts) begin(t Transfer, places ...*Server) Step {
 	}
 	to := f.pick(places, need)
 	t.To, t.wanted, t.Removes, t.Began, t.Moved, t.Doing = to.Name, f.Volume.Wanted(), f.isMember(to.Name), f.Now, f.Now, "begins"
+	t.lacks = max(f.Volume.Copies()-len(f.Members), 0)
 	s := Step{Action: Begin, Server: t.To, Transfer: &t, Need: need}
 	if t.Removes {
 		s.Need = &Need{yields: true}
@@ -197,7 +198,8 @@ func (d *decision) takeOut(t *Transfer) {
 		d.end(d.stalled(t))
 	case d.TransferWaits != "":
 	case err != nil:
-		d.end(fmt.Errorf("the copy on %s stays: %w", d.Server(t.From).Address, err))
+		d.add(Step{Action: End, Failure: fmt.Errorf("the copy on %s stays: %w", d.Server(t.From).Address, err),
+			blames: d.first(func(m *Member) bool { return m.Name == t.To && m.isDamaged() }) != nil})
 	case d.Volume.Primary == t.From:
 		d.command(wire.ChangeCopies{Lead: string(t.To)})
 	case d.isMember(t.From):

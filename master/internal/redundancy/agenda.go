@@ -137,7 +137,7 @@ func (c *Controller) noteServers(servers *plan.Cluster, view *state.View) (all b
 			a.stale.put(blob.VolumeID(listed.ID), true)
 		}
 	}
-	return all || servers.Growing != a.last.Growing || (servers.DrainPaused == nil) != (a.last.DrainPaused == nil)
+	return all || servers.Growing != a.last.Growing
 }
 
 // sweep finds the volumes that have become full or quiet, and the volumes that a change of the cluster concerns.

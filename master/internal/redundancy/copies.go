@@ -51,7 +51,9 @@ func (c *Controller) noteCopies(f *plan.Facts, s *plan.Step, err error) {
 	t.Troubles.Note(&notCopied, term.CopyKey{Volume: f.ID, Server: one.To}, one.Failure, "volume", uint32(f.ID), "why", string(one.Why), "to", t.AddressOf(one.To))
 	if one.Failure != nil {
 		c.failed[f.ID] = one
-	} else if !one.Withdrawn {
+	} else if one.Withdrawn {
+		log.Info("the change of a volume's copies is given up")
+	} else {
 		log.Info("a volume has the right copies", "seconds", int(t.Now().Sub(one.Began).Seconds()))
 	}
 	async.Kick(c.news.due) // other units may wait for the capacity

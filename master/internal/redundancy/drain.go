@@ -27,19 +27,17 @@ type Drains struct {
 
 	// Controller.mu guards these.
 	recording []state.ServerID // count as marked already, so that no piece moves between the disks of a machine that leaves
-	paused    error
+	paused    map[state.ServerID]bool
+	whyPaused string
 }
 
 // Begin begins to empty some servers. With dry it only checks. The error is ErrNoSpace or ErrRefused unless all their pieces fit elsewhere.
 func (d *Drains) Begin(names []state.ServerID, dry bool) error {
 	d.changing.Lock()
 	defer d.changing.Unlock()
-	if dry {
-		return d.check(names, false)
-	}
 	marked := d.c.term.Machine.View().Draining()
-	names = slices.DeleteFunc(slices.Clone(names), func(name state.ServerID) bool { return slices.Contains(marked, name) })
-	if err := d.check(names, false); err != nil {
+	names = slices.DeleteFunc(slices.Clone(names), func(name state.ServerID) bool { return !dry && slices.Contains(marked, name) })
+	if _, err := d.check(names, false); err != nil || dry {
 		return err
 	}
 	d.set(func() { d.recording = names })
@@ -91,14 +89,14 @@ func held(view *state.View, names []state.ServerID) idSet {
 }
 
 // check rehearses the drain of some servers, together with the repairs and the drains that run.
-func (d *Drains) check(names []state.ServerID, begun bool) error {
+func (d *Drains) check(names []state.ServerID, begun bool) (failed map[state.ServerID]bool, _ error) {
 	c, view := d.c, d.c.term.Machine.View()
 	if len(held(view, names)) == 0 {
-		return nil
+		return nil, nil
 	}
 	servers, ids := c.look().Rehearse(), held(view, slices.Concat(names, view.Draining()))
 	for _, name := range names {
-		servers.Server(name).Draining = true
+		servers.Server(name).Draining, servers.Server(name).Paused = true, false
 	}
 	c.eachUnit(func(u *unit) {
 		if u.backlog(wire.WorkRepair).Kind != "" {
@@ -121,12 +119,20 @@ func (d *Drains) review() {
 	d.changing.Lock()
 	defer d.changing.Unlock()
 	if t := d.c.term; !t.Warming() {
-		err := d.check(t.Machine.View().Draining(), true)
-		if t.Troubles.Note(&drainPaused, nil, err); err != nil {
-			err = fmt.Errorf("it is paused until it can finish: %s", strings.TrimPrefix(err.Error(), node.ErrRefused.Error()+": "))
-		}
-		d.set(func() { d.paused = err })
+		failed, err := d.check(t.Machine.View().Draining(), true)
+		t.Troubles.Note(&drainPaused, nil, err)
+		d.set(func() {
+			d.paused, d.whyPaused = failed, "it is paused until it can finish: "+strings.TrimPrefix(fmt.Sprint(err), node.ErrRefused.Error()+": ")
+		})
 	}
+}
+
+// pauseOf says why the drain of one of some servers is paused, or "". It needs Controller.mu.
+func (d *Drains) pauseOf(names []state.ServerID) string {
+	if slices.ContainsFunc(names, func(name state.ServerID) bool { return d.paused[name] }) {
+		return d.whyPaused
+	}
+	return ""
 }
 
 // DrainReport is the progress of a drain.
@@ -152,6 +158,15 @@ func (d *Drains) Report(names []state.ServerID) DrainReport {
 			}
 		}
 	}
+	for _, o := range t.Tree.Strays(0) {
+		switch _, lacks := t.Records.LackingSince(blob.VolumeID(o.Info.ID)); {
+		case !slices.Contains(names, state.ServerID(o.At.Name)):
+		case lacks: // the volume may need this copy until it is repaired
+			left.put(blob.VolumeID(o.Info.ID), true)
+		default:
+			r.Strays++
+		}
+	}
 	c.eachUnit(func(u *unit) {
 		switch _, here := left[u.id]; {
 		case slices.Contains(names, u.memory.Transfer.From), here && u.memory.Transfer.IsOpen():
@@ -159,17 +174,12 @@ func (d *Drains) Report(names []state.ServerID) DrainReport {
 		case here && u.doing != "":
 			r.Moving = append(r.Moving, Progress{VolumeID: u.id, From: r.Server, Doing: u.doing, Bytes: u.bytes})
 		case here:
-			if why := cmp.Or(plan.WithRemedy(d.paused), u.backlog(wire.WorkDrain).Stuck, u.failure[ofShards], u.outlook.Waits); why != "" {
+			if why := cmp.Or(d.pauseOf(names), u.backlog(wire.WorkDrain).Stuck, u.backlog(wire.WorkRepair).Stuck, u.failure[ofShards], u.outlook.Waits); why != "" {
 				r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(u.id), Reason: why})
 			}
 		}
 	})
 	slices.SortFunc(r.Stuck, func(a, b client.StuckVolume) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
 	r.Left, r.Stuck = len(left), r.Stuck[:min(len(r.Stuck), maxStuck)]
-	for _, o := range t.Tree.Strays(0) {
-		if slices.Contains(names, state.ServerID(o.At.Name)) {
-			r.Strays++
-		}
-	}
 	return r
 }

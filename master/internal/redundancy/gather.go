@@ -29,7 +29,7 @@ func (c *Controller) survey() *plan.Cluster {
 	t, view := c.term, c.term.Machine.View()
 	now := &plan.Cluster{Now: t.Now(), TermBegan: t.Started, Overdue: c.overdue(), Pulse: t.Cfg.Pulse, Losses: t.Losses(), Default: t.DefaultPlacement(),
 		Policies: view.Policies(), After: t.Cfg.ErasureAfter, SizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, GarbageThreshold: t.Cfg.GarbageThreshold,
-		Machines: t.Tree.Machines(), Warming: t.Warming(), CatchingUp: t.CatchingUp(), DrainPaused: c.Drains.paused}
+		Machines: t.Tree.Machines(), Warming: t.Warming(), CatchingUp: t.CatchingUp()}
 	now.Flag, now.Wide = t.ErasurePolicy()
 	now.Blind = now.Warming || now.CatchingUp || c.recovery.Waits()
 	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that
@@ -46,7 +46,7 @@ func (c *Controller) survey() *plan.Cluster {
 		}
 	}
 	for name, s := range all {
-		s.Presence, s.Address, s.Up, s.Draining = plan.Away, t.LastAddressOf(name), t.Tree.Serves(string(name)), false
+		s.Presence, s.Address, s.Up, s.Draining, s.Paused = plan.Away, t.LastAddressOf(name), t.Tree.Serves(string(name)), false, false
 		if absence, ok := t.Tree.AbsenceOf(string(name)); ok && !absence.Since.After(now.Overdue) {
 			s.Presence = plan.Gone
 		}
@@ -74,7 +74,7 @@ func (c *Controller) survey() *plan.Cluster {
 	}
 	for _, name := range slices.Concat(view.Draining(), c.Drains.recording) {
 		if s := all[name]; s != nil {
-			s.Draining = true
+			s.Draining, s.Paused = true, c.Drains.paused[name]
 		}
 	}
 	now.Depleted = now.Depleted || t.Tree.AnyAbsent() || c.disksMissing()

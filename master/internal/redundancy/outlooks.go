@@ -87,8 +87,8 @@ func (c *Controller) Summary() Summary {
 	for i, kind := range kinds {
 		s.Work[kind], s.advancing[kind] = sums[i].Work, sums[i].advances
 	}
-	if c.Drains.paused != nil && len(c.term.Machine.View().Draining()) > 0 {
-		s.Work[wire.WorkDrain], s.advancing[wire.WorkDrain] = wire.Work{Stuck: c.Drains.paused.Error()}, false
+	if why := c.Drains.pauseOf(c.term.Machine.View().Draining()); why != "" {
+		s.Work[wire.WorkDrain], s.advancing[wire.WorkDrain] = wire.Work{Stuck: why}, false
 	}
 	s.Work[wire.WorkBalance], s.Decisions = wire.Work{LeftBytes: c.balancer.leftBytes()}, c.decisions
 	slices.SortFunc(s.Transfers, func(a, b Progress) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
