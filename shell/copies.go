@@ -342,7 +342,7 @@ func writeOwnBalance(ctx context.Context, e *Env, w io.Writer) bool {
 	if err != nil || o.Survive.Losses == 0 || o.DataShards == 0 {
 		return false
 	}
-	left := "No move is due now."
+	left := "No move is planned at the moment: weed status shows when there is one."
 	if i := slices.IndexFunc(o.Work, func(work wire.Work) bool { return work.Kind == wire.WorkBalance }); i >= 0 {
 		left = size(o.Work[i].LeftBytes) + " are left to move: weed status shows the progress."
 	}

@@ -162,7 +162,7 @@ func (c *Cluster) machineHint(w wish) string {
 		return ""
 	}
 	if rule := MachineRule(c.Machines, w.spread, w.beside[i].DataCenter, w.beside[i].Rack); rule != "" {
-		return rule + ". Start the other machines, or give them a disk with free slots"
+		return rule + ". Start the other machines, give them a disk with free slots, or add a machine"
 	}
 	return "each copy needs a disk of its own. Add or replace a disk of the machine " + w.beside[i].Machine
 }

@@ -122,7 +122,8 @@ func (d *Drains) review() {
 		failed, err := d.check(t.Machine.View().Draining(), true)
 		t.Troubles.Note(&drainPaused, nil, err)
 		d.set(func() {
-			d.paused, d.whyPaused = failed, "it is paused until it can finish: "+strings.TrimPrefix(fmt.Sprint(err), node.ErrRefused.Error()+": ")
+			d.paused, d.whyPaused = failed, "it is paused until it can finish: "+strings.TrimPrefix(fmt.Sprint(err), node.ErrRefused.Error()+": ")+
+				". To use its disks meanwhile, repeat the drain's command with -undo"
 		})
 	}
 }

@@ -143,12 +143,12 @@ func (c *Controller) Doing(id blob.VolumeID) string {
 	}
 }
 
-// backlog reports the work on some volumes. whyStuck is asked about the volumes without a transfer, and may return "".
+// backlog reports the work on some volumes. whyStuck is asked about the volumes that are not being copied, and may return "".
 func (c *Controller) backlog(ids []blob.VolumeID, whyStuck func(blob.VolumeID, *unit) string) client.Backlog {
 	b := client.Backlog{Left: len(ids), Copying: []client.Copying{}, Stuck: []client.StuckVolume{}}
 	var u unit
 	for _, id := range ids {
-		if u = c.peek(id); u.memory.Transfer.IsOpen() {
+		if u = c.peek(id); u.memory.Transfer.IsOpen() && !u.memory.Transfer.Removes {
 			p := c.progressOf(&u)
 			b.Copying = append(b.Copying, client.Copying{VolumeID: uint32(id), From: p.From, To: p.To, Doing: p.Doing, Bytes: p.Bytes, Of: p.Of})
 		} else if len(b.Stuck) < maxStuck {
