@@ -11,6 +11,7 @@ import (
 	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/async"
+	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/master/internal/recovery"
 	"weed/master/internal/redundancy"
@@ -40,7 +41,7 @@ func Restore(ctx context.Context, mdir string, old *wire.Records, keys []wire.S3
 	_, volumeErr := state.Do(ctx, raft, state.RaiseVolumeID(id))
 	// The policies of single volumes have no place yet: the master learns of the volumes at its first start.
 	policies, policyErr := redundancy.RestoreCommands(old.Erasure)
-	err = errors.Join(idErr, keyErr, volumeErr, policyErr)
+	err = errors.Join(idErr, keyErr, volumeErr, policyErr, leadership.RestoreClock(mdir, old.Clock))
 	for i := 0; i < len(policies) && err == nil; i++ {
 		_, err = state.Do(ctx, raft, policies[i])
 	}

@@ -30,7 +30,7 @@ type Records struct {
 	// Raised has the replication that was asked for, of each volume whose superblock has a higher one for the sake of its shards.
 	Raised map[uint32]string `json:"raised,omitempty"`
 
-	// Clock is for the run of a backup, and is not saved. Releases up to 0.6.0 send none.
+	// Clock dates a backup, and is the first trusted time of a restored directory. Releases up to 0.6.0 send none.
 	Clock TrustedTime `json:"clock,omitzero"`
 }
 

@@ -23,7 +23,7 @@ func kept(at time.Time) wire.TrustedTime {
 
 func booted(now time.Time) *Clock {
 	c := New()
-	c.Load(now, []byte("damaged"), encode(kept(today)), encode(kept(today.Add(-90*day))))
+	c.Load(now, []byte("damaged"), Encode(kept(today)), Encode(kept(today.Add(-90*day))))
 	return c
 }
 
@@ -98,7 +98,7 @@ func TestKeep(t *testing.T) {
 }
 
 func FuzzFile(f *testing.F) {
-	f.Add(encode(kept(today)), uint(8))
+	f.Add(Encode(kept(today)), uint(8))
 	f.Fuzz(func(t *testing.T, file []byte, bit uint) {
 		if New().Load(today, file) {
 			file = append([]byte(nil), file...)

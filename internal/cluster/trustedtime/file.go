@@ -23,15 +23,15 @@ const (
 
 var errHangs = errors.New("the disk does not respond")
 
-// encode adds a checksum, because one flipped bit could move the time by years.
-func encode(t wire.TrustedTime) []byte {
+// Encode returns a file for Load. It adds a checksum, because one flipped bit could move the time by years.
+func Encode(t wire.TrustedTime) []byte {
 	line := fmt.Appendf(nil, "%d %d %d ", t.Time, t.Since, t.Confirmations)
 	return fmt.Appendf(line, "%08x\n", crc32.ChecksumIEEE(line))
 }
 
 func decode(file []byte) (t wire.TrustedTime, ok bool) {
 	_, err := fmt.Sscan(string(file), &t.Time, &t.Since, &t.Confirmations)
-	return t, err == nil && isValid(t) && bytes.Equal(file, encode(t))
+	return t, err == nil && isValid(t) && bytes.Equal(file, Encode(t))
 }
 
 // Load recalls the best of the files that Keep has saved. It returns false if none is intact.
@@ -95,7 +95,7 @@ func (c *Clock) Keep(ctx context.Context, machine func() time.Time, log *slog.Lo
 			}
 		}
 		if t := c.Reading(now); save != nil && isValid(t) && (ends || c.Unsaved() || differ(t, saved, interval)) {
-			err := save(encode(t))
+			err := save(Encode(t))
 			if err != nil && !c.Unsaved() {
 				log.Warn("the trusted time was not saved: after a restart the clock may need a confirmation", "error", err)
 			}

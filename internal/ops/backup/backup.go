@@ -184,7 +184,6 @@ func (j *job) copyMoment(ctx context.Context) error {
 			return errors.New("the masters were replaced during the backup: run it again")
 		}
 		if err == nil {
-			records.Clock = wire.TrustedTime{} // a restored store begins its own time
 			p.Masters = records
 		}
 		return err

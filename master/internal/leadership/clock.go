@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 )
@@ -19,6 +20,14 @@ const (
 )
 
 func (ls *Watcher) clockPath() string { return filepath.Join(ls.node.Cfg.MetaDir, clockName) }
+
+// RestoreClock gives a new master the trusted time of a backup, if that has one. Otherwise a wrong clock would expire all restored data.
+func RestoreClock(mdir string, saved wire.TrustedTime) error {
+	if saved.Time == 0 {
+		return nil
+	}
+	return vfs.Replace(vfs.OS, filepath.Join(mdir, clockName), 0o600, trustedtime.Encode(saved))
+}
 
 // LoadClock reads the trusted time. It comes before Run, and before the master serves requests.
 func (ls *Watcher) LoadClock() {
