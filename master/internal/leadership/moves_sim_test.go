@@ -73,8 +73,9 @@ func TestDrainPausesWhileItWouldBeRefused(t *testing.T) {
 			if err := s.beginDrain(s.disks[0]); err != nil {
 				t.Fatal(err)
 			}
-			s.Pass(2 * s.Cfg.Pulse)
-			s.lose(s.disks[1])
+			s.Pass(s.Cfg.Pulse)
+			s.stop(s.disks[1]) // these volumes are so large that the moves during a silence would fill the disks
+			s.rest()
 			if why := s.workOf(wire.WorkDrain).Stuck; !strings.Contains(why, "paused") || !strings.Contains(why, "Add a disk") {
 				t.Errorf("status says %q\n%s", why, s)
 			}
