@@ -6,7 +6,7 @@
 //
 //	httpapi     routes and responses; forwards to the leader
 //	leadership  follows Raft, and builds the controllers of a term
-//	controllers registry, submit, allocate, vacuum, health, reconcile, repair, groups, cleanup, recovery
+//	controllers registry, submit, allocate, vacuum, health, reconcile, redundancy, compaction, groups, cleanup, recovery
 //	term        the lease, the topology, orders to volume servers
 //	node        the records, addresses, the cluster's identity
 //	async       goroutines and the clock; controllers wait only through it, so that tests can drive their rounds

@@ -34,7 +34,7 @@ func (d *decision) noteCodeBacklog() {
 	if d.frees {
 		d.Frees = d.plainClaims()
 	}
-	b := Backlog{Kind: wire.WorkEncoding, Bytes: d.LiveBytes()}
+	b := Backlog{Kind: wire.WorkEncoding, Bytes: d.liveBytes()}
 	switch blocked := d.Wait == ForOperator || d.Wait == ForMemberSpace && idle; {
 	case code.ID != 0 && d.Trouble != "":
 		if b.Kind, b.Bytes = wire.WorkRepair, uint64(d.Missing)*d.shardBytes(code); d.Margin < 0 && idle {
@@ -97,7 +97,7 @@ func (f *Facts) WorkOf(order *wire.ErasureOrder) (wire.WorkKind, uint64) {
 	case order.Step != wire.StepBuild:
 		return "", 0
 	case code.ID == 0:
-		return wire.WorkEncoding, f.LiveBytes() / uint64(order.Data+order.Parity)
+		return wire.WorkEncoding, f.liveBytes() / uint64(order.Data+order.Parity)
 	case f.condition(&code, order.Number) != intact:
 		return wire.WorkRepair, f.shardBytes(&code)
 	case f.Server(code.Holders[order.Number]).Draining:

@@ -224,7 +224,7 @@ func (c *coded) build(number int) {
 		return
 	}
 	need := &Need{units: CopyUnits, yields: moving && !c.Server(c.code.Holders[number]).Draining, listed: true}
-	if c.LiveBytes() <= littleBytes {
+	if c.liveBytes() <= littleBytes {
 		need.units = 1
 	}
 	to := c.pick(places, need)

@@ -126,7 +126,7 @@ func (f *Facts) shardBytes(code *state.Code) uint64 {
 // nextShardBytes returns the most that a shard of the next code takes. A plain copy may be encoded with its garbage.
 func (f *Facts) nextShardBytes(s state.Scheme) int64 {
 	if f.Volume.Coding().Code.ID != 0 {
-		return int64(f.LiveBytes()) / int64(s.Data)
+		return int64(f.liveBytes()) / int64(s.Data)
 	}
 	return int64(f.sizeBytes()) / int64(s.Data)
 }
@@ -138,7 +138,7 @@ func (f *Facts) sizeBytes() (most uint64) {
 	return most
 }
 
-func (f *Facts) LiveBytes() (most uint64) {
+func (f *Facts) liveBytes() (most uint64) {
 	for i := range f.Members {
 		m := &f.Members[i]
 		most = max(most, m.SizeBytes-min(m.SizeBytes, m.DeletedByteCount))
@@ -158,7 +158,7 @@ func (f *Facts) nearlyEmpty() bool {
 	if f.Volume.Coding().Wish.Encodes() {
 		return false
 	}
-	live := f.LiveBytes()
+	live := f.liveBytes()
 	return f.all(func(m *Member) bool {
 		return m.Reported && int64(live) <= f.Server(m.Name).Free.Volume/shareOfFullSize && live <= m.LogLength/shareOfWritten
 	})

@@ -54,7 +54,7 @@ func (u *future) open(c *Cluster) {
 
 // count adds a volume to the account.
 func (u *future) count(f *Facts) {
-	v, code, live := f.Volume, f.Volume.Coding().Code, f.LiveBytes()
+	v, code, live := f.Volume, f.Volume.Coding().Code, f.liveBytes()
 	pieces := make([]space.Piece, 0, usualPieces)
 	for i := range f.Members {
 		m := &f.Members[i]

@@ -23,7 +23,7 @@ func (f *Facts) isDueEarly() bool {
 			fullBytes, onFull, onTight = min(fullBytes, s.Free.Volume), onFull || s.Free.Full(), onTight || s.Free.Tight()
 		}
 	}
-	if int64(f.LiveBytes()) > fullBytes/shareOfFullSize {
+	if int64(f.liveBytes()) > fullBytes/shareOfFullSize {
 		return onFull || onTight && f.Losses > 0
 	}
 	// A smaller volume gains little, and stays a volume with all its files and records. In a full store that would never end. But while

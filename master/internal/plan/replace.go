@@ -29,7 +29,7 @@ func (c *coded) replace() (ending bool) {
 		final = "turning its shards into copies"
 	case primary.FileCount == 0:
 		final = "compacting it, because it is empty"
-	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *Member) bool { return c.free(c.Server(m.Name)).Takes(int64(c.LiveBytes())) }):
+	case c.nearlyEmpty() && c.count(intact) == len(c.conditions) && c.all(func(m *Member) bool { return c.free(c.Server(m.Name)).Takes(int64(c.liveBytes())) }):
 		final = "compacting it, because it is nearly empty"
 	case c.stuck && c.plainSource() != nil, c.hopeless():
 		final = "giving up shards that can't be completed"
@@ -89,14 +89,14 @@ func (c *coded) spansDrain() bool {
 func (c *coded) sharesReserve() bool {
 	return slices.ContainsFunc(slices.Concat(c.Volume.Members, c.code.Holders), func(name state.ServerID) bool {
 		s := c.Server(name)
-		return s.Presence >= Unknown && !c.free(s).Passes(int64(c.LiveBytes())+2*s.Free.Volume)
+		return s.Presence >= Unknown && !c.free(s).Passes(int64(c.liveBytes())+2*s.Free.Volume)
 	})
 }
 
 // relocateIndex moves the index away from a member that will not get the space for a compacted copy, such as a small disk, or a disk whose
 // reserve a repair has used. An index is small, so that costs little.
 func (c *coded) relocateIndex(m *Member) {
-	live, at := int64(c.LiveBytes()), c.Server(m.Name)
+	live, at := int64(c.liveBytes()), c.Server(m.Name)
 	if !c.uses(m) || !c.Alone || at.Free.Passes(live-c.free(at).Frees) {
 		return
 	}

@@ -188,7 +188,7 @@ func (w *world) regroup(members []state.ServerID) {
 	must(w, state.Reconfigure([]state.GroupChange{{ID: simVolume, Epoch: w.volume().Epoch, Group: state.Group{Primary: members[0], Members: members}}}))
 }
 
-// tendGroup takes one step of the replication and of the repair controller. It returns false if there is none.
+// tendGroup takes one step for the copies. It returns false if there is none.
 func (w *world) tendGroup() bool {
 	v := w.volume()
 	live := slices.DeleteFunc(slices.Clone(v.Members), func(name state.ServerID) bool { return !w.server(name).up || w.server(name).copy == nil })

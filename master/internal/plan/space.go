@@ -64,7 +64,7 @@ func (f *Facts) buildsShard(s *Server, bytes int64, borrows bool) bool {
 	r := f.free(s)
 	if f.Volume.Coding().Code.ID != 0 { // the members get plain copies first, and then the old shards are deleted
 		if bytes -= f.shardBytesOn(s); f.isMember(s.Name) && f.plainBytesOn(s) == 0 {
-			bytes += int64(f.LiveBytes())
+			bytes += int64(f.liveBytes())
 		}
 		return r.Passes(bytes)
 	}
@@ -88,12 +88,12 @@ func (f *Facts) takesShard(code *state.Code, number int, s *Server) bool {
 
 // lacksCopy returns a member that has no space for a compacted copy, or nil.
 func (f *Facts) lacksCopy() *Member {
-	return f.first(func(m *Member) bool { return !f.free(f.Server(m.Name)).Passes(int64(f.LiveBytes())) })
+	return f.first(func(m *Member) bool { return !f.free(f.Server(m.Name)).Passes(int64(f.liveBytes())) })
 }
 
 // copyClaims returns the claims of a compaction that writes each copy again. The next encoding gives that space back.
 func (f *Facts) copyClaims() space.Claims {
-	claims, live := space.Claims{}, int64(f.LiveBytes())
+	claims, live := space.Claims{}, int64(f.liveBytes())
 	for i := range f.Members {
 		claims.Add(string(f.Members[i].Name), space.Claim{Takes: live, Frees: live})
 	}
@@ -148,7 +148,7 @@ func (c *Cluster) pool(free func(*Server) int64) (p space.Pool, servers []*Serve
 // gainBytes returns the data whose space the volume's next steps free: the garbage of a coded volume, or else all of it.
 func (f *Facts) gainBytes() uint64 {
 	if f.first(func(m *Member) bool { return m.Code == 0 }) == nil {
-		return f.sizeBytes() - f.LiveBytes()
+		return f.sizeBytes() - f.liveBytes()
 	}
 	return f.sizeBytes()
 }

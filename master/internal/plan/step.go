@@ -97,6 +97,7 @@ type Attempt struct {
 	Source bool
 }
 
+// Attempt returns what identifies the step.
 func (s *Step) Attempt() Attempt {
 	return Attempt{s.Action, s.Order.Step, s.Server, s.Order.Number, s.Order.Source != ""}
 }
