@@ -113,14 +113,12 @@ func (m outlookMetrics) Collect(out chan<- prometheus.Metric) {
 	if t := m.ls.Latest(); t != nil {
 		s, coded = t.Redundancy.Summary(), t.Redundancy.CountCoded()
 	}
-	show := func(name, help string, kind prometheus.ValueType, value int) {
-		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("weed_master_"+name, help, nil, nil), kind, float64(value))
+	gauge := func(name, help string, value int) {
+		out <- prometheus.MustNewConstMetric(prometheus.NewDesc("weed_master_"+name, help, nil, nil), prometheus.GaugeValue, float64(value))
 	}
-	gauge := func(name, help string, value int) { show(name, help, prometheus.GaugeValue, value) }
 	gauge("copyings", "Copies of volumes that are being created or are catching up.", len(s.Transfers))
 	gauge("coded_volumes", "Volumes that have shards.", coded)
 	gauge("missing_shards", "Shards that are missing, damaged, or on a server that is down.", s.MissingShards)
 	gauge("unreadable_coded_volumes", "Volumes that have too few shards, so that some of their blobs can't be read.", s.Unreadable)
 	gauge("orphans_with_records", "Volumes that lack acknowledged records which an orphan replica has.", s.Behind)
-	show("decisions_total", "Decisions of this leader on the copies and shards of a volume.", prometheus.CounterValue, s.Decisions)
 }
