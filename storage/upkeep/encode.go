@@ -45,7 +45,7 @@ func compactedEntries(from *storage.Snapshot, each func(idxfile.Entry)) error {
 	}
 	for at < end && rows.Next() && rows.Row.At() == at {
 		e := rows.Row.Entry
-		// No checksum may have covered the entry, and a wrong key would hide a blob for good. A start seals such entries, without a sum.
+		// No checksum may have covered the entry, and a wrong key would hide a blob permanently. A start seals such entries, without a sum.
 		if e.Sum == 0 {
 			if h, err := record.ReadHeader(from.Dat, at); err != nil || !e.Matches(h) {
 				break
