@@ -21,6 +21,8 @@ type Chunk struct {
 	Skip, Blob int64
 
 	Data string // the bytes themselves, of a content that lies in its record: it is the only chunk there, and has no blob
+
+	Fragment Fragment
 }
 
 // IsGap reports whether the chunk has no blob.

@@ -16,7 +16,7 @@ import (
 //
 // pace is called before so many bytes are read. Its error ends the proof.
 func (r *Reader) Prove(pace func(n int) error) (wrong []int, err error) {
-	codec, err := r.codec()
+	codec, err := r.Codec()
 	if err != nil {
 		return nil, err
 	}

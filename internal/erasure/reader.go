@@ -35,7 +35,8 @@ var computing = semaphore.NewWeighted(MaxShards * ChunkBytes * 2)
 // codecs holds a reedsolomon.Encoder for each Scheme. An encoder caches the matrices that it has inverted.
 var codecs sync.Map
 
-func (s Scheme) codec() (reedsolomon.Encoder, error) {
+// Codec returns the encoder of a scheme, which shards and stripes share.
+func (s Scheme) Codec() (reedsolomon.Encoder, error) {
 	if known, ok := codecs.Load(s); ok {
 		return known.(reedsolomon.Encoder), nil
 	}
@@ -100,7 +101,7 @@ func (r *Reader) Fetch(number int, p []byte, offset int64) error {
 
 // Compute fills p from the same range of the other shards. The error is ErrLost.
 func (r *Reader) Compute(number int, p []byte, offset int64) error {
-	codec, err := r.codec()
+	codec, err := r.Codec()
 	if err != nil {
 		return err
 	}

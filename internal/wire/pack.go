@@ -31,16 +31,17 @@ var errPacked = errors.New("malformed list of packed volumes")
 const MaxPacked = 1 << 18
 
 // maxPackedNumber is that of the last field of numbersOf.
-const maxPackedNumber = 21
+const maxPackedNumber = 30
 
 // numbersOf lists what is a number in a copy. Field n of a message is at n-1.
 func numbersOf(v *VolumeInfo) [maxPackedNumber]uint64 {
-	p := &v.ReplicaPlacement
+	p, c := &v.ReplicaPlacement, &v.Column
 	return [...]uint64{
 		uint64(v.ID), v.SizeBytes, uint64(v.Version), v.FileCount, v.DeleteCount, v.DeletedByteCount, uint64(v.ModifiedAtSecond),
 		uint64(v.CompactRevision), uint64(v.CompactFloor), v.LogLength, v.MaxKey, uint64(v.Disk), v.CopyEpoch, v.WholeIn,
 		uint64(p.SameRackCount), uint64(p.DiffRackCount), uint64(p.DiffDataCenterCount), v.Code, v.ShardedBytes, v.Holders,
-		uint64(v.ReadOnlyCauses),
+		uint64(v.ReadOnlyCauses), c.Set, c.Epoch, uint64(c.First), uint64(c.Data), uint64(c.Parity), uint64(c.Replication), uint64(c.Phase),
+		uint64(v.Gaps.Lacking), uint64(v.Gaps.Skipped),
 	}
 }
 
@@ -51,6 +52,8 @@ func (v *VolumeInfo) setNumbers(n *[maxPackedNumber]uint64) {
 	v.LogLength, v.MaxKey, v.Disk, v.CopyEpoch, v.WholeIn = n[9], n[10], int(n[11]), n[12], n[13]
 	v.ReplicaPlacement = ReplicaPlacement{SameRackCount: int(n[14]), DiffRackCount: int(n[15]), DiffDataCenterCount: int(n[16])}
 	v.Code, v.ShardedBytes, v.Holders, v.ReadOnlyCauses = n[17], n[18], n[19], ReadOnlyCauses(n[20])
+	v.Column = Column{Set: n[21], Epoch: n[22], First: uint32(n[23]), Data: uint8(n[24]), Parity: uint8(n[25]), Replication: uint8(n[26]), Phase: ColumnPhase(n[27])}
+	v.Gaps = ColumnGaps{Lacking: uint32(n[28]), Skipped: uint32(n[29])}
 }
 
 // PackVolumes appends copies to b in the packed form.

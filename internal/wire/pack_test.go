@@ -19,7 +19,7 @@ func fill(t *testing.T, v reflect.Value, rng *rand.Rand) {
 			f.SetBool(true)
 		case reflect.Int, reflect.Int64:
 			f.SetInt(1 + rng.Int64N(1<<40))
-		case reflect.Uint16, reflect.Uint32, reflect.Uint64:
+		case reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
 			f.SetUint(1 + rng.Uint64N(1<<f.Type().Bits()-1))
 		default:
 			t.Fatalf("%s: say here how a %s is filled in, and pack it", v.Type().Field(i).Name, f.Kind())

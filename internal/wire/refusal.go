@@ -21,4 +21,6 @@ const (
 	RefusedLocked     Refusal = "object-locked"   // object lock protects the version. S3 has no code for that
 	RefusedMirrorFull Refusal = "mirror-full"     // what a mirror has set aside has reached its limit
 	RefusedFrozen     Refusal = "frozen-format"   // this kind of metadata store gets no later format
+
+	RefusedOtherColumn Refusal = "other-column" // the server does not have the column in the request's epoch
 )

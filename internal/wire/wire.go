@@ -126,6 +126,9 @@ type VolumeInfo struct {
 	Holders      uint64 `json:"Holders,omitempty,string"`
 	// ReadOnlyCauses is ReadOnlyReason for programs. Releases up to 0.5.0 don't send it, so read it with Causes.
 	ReadOnlyCauses ReadOnlyCauses `json:"ReadOnlyCauses,omitempty"`
+	// Column and Gaps are zero unless the volume is a column of a set.
+	Column Column     `json:"Column,omitzero"`
+	Gaps   ColumnGaps `json:"Gaps,omitzero"`
 }
 
 // VolumeConfig is the configuration of a volume: who holds it, and who of these leads.
@@ -229,6 +232,8 @@ type Heartbeat struct {
 	Memory  *Memory `json:"memory,omitempty"`
 	// Shards is a hash of the server's list at PathShards, never 0. A server that sends none can't hold shards or coded copies.
 	Shards uint64 `json:"shards,omitempty"`
+	// Columns says that the server can hold columns, unlike releases up to 0.6.0.
+	Columns bool `json:"columns,omitempty"`
 	// Former is the server that held this server's directory before it was split. Inherited are the copies here that its name still
 	// stands for. Each heartbeat lists all of them.
 	Former    string      `json:"former,omitempty"`
@@ -389,6 +394,8 @@ type CreateVolume struct {
 	Bytes uint64 `json:"bytes,omitempty"`
 	// Reserve lets such a copy use the space that a disk keeps for vacuums. Releases up to 0.5.0 ignore it.
 	Reserve bool `json:"reserve,omitempty"`
+	// Column makes the volume a column. Releases up to 0.6.0 ignore it, so the master checks the response.
+	Column Column `json:"column,omitzero"`
 }
 
 // VacuumVolume orders a compaction of a log, unless its revision is another one already. With Follow it orders the one

@@ -36,6 +36,8 @@ type Placement struct {
 	large  bool
 	stripe uint32 // for large chunks
 	Bucket bool   // the chunk belongs to an S3 object
+	// Stripes says that the content's row can name stripes.
+	Stripes bool
 	// InlineBytes is the largest content that is stored in its record.
 	InlineBytes int
 }

@@ -24,14 +24,17 @@ import (
 type Use int
 
 // Write is for puts and deletes, Read for reads. Manifest is for the put of a chunk manifest: its writer can read and delete all blobs
-// that it lists, so a token for one blob is not enough.
+// that it lists, so a token for one blob is not enough. Fragment is for puts and deletes in a column. The masters give no such
+// token out, so it proves the secret without the cost of TLS.
 const (
 	Write Use = iota
 	Read
 	Manifest
+	Fragment
 )
 
-var purposes = [...]string{Write: "tokens to write blobs", Read: "tokens to read blobs", Manifest: "tokens to write manifests"}
+var purposes = [...]string{Write: "tokens to write blobs", Read: "tokens to read blobs", Manifest: "tokens to write manifests",
+	Fragment: "tokens to write fragments"}
 
 // Life is that of a token where nobody says another: it must be there when a request begins.
 const Life = time.Minute

@@ -1,0 +1,141 @@
+package wire
+
+// A set is k+m volumes with consecutive ids and one copy each, its columns. A stripe has one fragment in each column, under the same
+// key and cookie. docs/design/stripes.md has the protocol.
+
+// Internal paths of sets.
+const (
+	// PathStripeAssign assigns keys in an open set whose columns are all up: gateway -> master, POST AssignStripes -> StripeAssignment.
+	PathStripeAssign = "/internal/stripes/assign"
+	// PathColumn runs one step: master -> volume server, POST ColumnCommand -> ColumnStatus. The server responds within seconds. The master
+	// repeats the command while the status says Running. A step that nobody asks about any more is canceled.
+	PathColumn = "/internal/column/step"
+	// PathColumnKeys lists the keys of a column from its index: GET ?volumeId=&set=&epoch=&after= -> ColumnKeys.
+	PathColumnKeys = "/internal/column/keys"
+	// PathColumnSuspect reports a fragment that a reader had to compute: POST ?fid= -> {}. The server repairs it in the background.
+	PathColumnSuspect = "/internal/column/suspect"
+)
+
+// HeaderColumn has the epoch of a column in decimal, in a request for a fragment under its file id. A server that does not have the
+// column in that epoch responds with 409 and RefusedOtherColumn, and never redirects. So a 404 says that this column lacks the key.
+//
+// A put or a delete in a column needs the header. In a cluster with a secret it also needs a token for trust.Fragment.
+const HeaderColumn = "Weed-Column"
+
+// ColumnPhase says what a column accepts. Every phase serves reads, and is durable.
+type ColumnPhase uint8
+
+// The phases. Their values are stored, and must not change.
+const (
+	ColumnOpen   ColumnPhase = 1 // puts, deletes and repairs
+	ColumnClosed ColumnPhase = 2 // deletes and repairs
+	ColumnFormer ColumnPhase = 3 // nothing, because another column replaces it. A delete gets 503
+)
+
+// Column says that a volume is a column. Its position is its id minus First, and data columns come first. The zero value is an ordinary volume.
+type Column struct {
+	Set         uint64      `json:"set,string"` // random, never 0
+	Epoch       uint64      `json:"epoch"`      // of this column. It begins at 1, and each rebuild raises it
+	First       uint32      `json:"first"`
+	Data        uint8       `json:"data"`
+	Parity      uint8       `json:"parity"`
+	Replication uint8       `json:"replication"` // that the writers asked for, as blob.Placement.Byte
+	Phase       ColumnPhase `json:"phase"`
+}
+
+// ColumnGaps is what a column is known to lack.
+type ColumnGaps struct {
+	// Lacking counts the fragments that are damaged or missing here, and that are not repaired yet.
+	Lacking uint32 `json:"lacking,omitempty"`
+	// Skipped counts the keys that other columns have, but fewer than k. Such a stripe is half written, half deleted, or lost.
+	Skipped uint32 `json:"skipped,omitempty"`
+}
+
+// SetLocation is where the columns of a set are. A lookup of any column has it in the field "set", also while columns are lost.
+type SetLocation struct {
+	Set     uint64           `json:"id,string"`
+	First   uint32           `json:"first"`
+	Data    int              `json:"data"`
+	Parity  int              `json:"parity"`
+	Columns []ColumnLocation `json:"columns"` // by position
+}
+
+// ColumnLocation is the recorded holder of a column. The addresses are empty if there is none.
+type ColumnLocation struct {
+	URL       string `json:"url"`
+	PublicURL string `json:"publicUrl"`
+	Epoch     uint64 `json:"epoch"`
+}
+
+// AssignStripes asks for keys.
+type AssignStripes struct {
+	Collection  string `json:"collection"`
+	Replication string `json:"replication"` // "" for the masters' default
+	Count       int    `json:"count"`
+	// Failed is a column that has just refused a put, or stalled. The leader checks that column before it assigns the same set again.
+	Failed uint32 `json:"failed,omitempty"`
+}
+
+// StripeAssignment is a range of keys in all columns of a set. Without a set, the gateway writes copies.
+type StripeAssignment struct {
+	Set   *SetLocation `json:"set,omitempty"`
+	FID   string       `json:"fid,omitempty"` // the first key, in the first column
+	Count int          `json:"count,omitempty"`
+	// MostBytes and BytesPerSecond are those of an ordinary assign. They count data, without parity.
+	MostBytes      int64 `json:"mostBytes,omitempty"`
+	BytesPerSecond int64 `json:"bytesPerSecond,omitempty"`
+}
+
+// ColumnStep names what a ColumnCommand asks for. Each step may be repeated.
+type ColumnStep string
+
+const (
+	// StepClose moves a column to the command's phase, unless it is further already. It ends when the phase is durable, and no put is in flight.
+	StepClose ColumnStep = "close"
+	// StepRebuild has a server compute a column in the command's epoch. The current sources must be closed. It ends when the column is
+	// durable, closed, and in the server's reports. The step leaves nothing unless k sources were complete from its start to its end.
+	StepRebuild ColumnStep = "rebuild"
+	// StepComplete has a column compare its keys with the sources, and append the fragments that it lacks.
+	StepComplete ColumnStep = "complete"
+	// StepDiscard has a server delete a column, if the column has exactly the command's set and epoch. A missing column counts as deleted.
+	StepDiscard ColumnStep = "discard"
+)
+
+// ColumnCommand asks for a step.
+type ColumnCommand struct {
+	Step       ColumnStep     `json:"step"`
+	ID         uint32         `json:"id"`
+	Collection string         `json:"collection"`
+	Column     Column         `json:"column"`
+	Sources    []ColumnSource `json:"sources,omitempty"`
+	Bytes      uint64         `json:"bytes,omitempty"`   // the expected length of a rebuilt column
+	Reserve    bool           `json:"reserve,omitempty"` // a rebuild may use the space that a disk keeps for vacuums
+	Class      string         `json:"class,omitempty"`   // the iosched.Class of the step, "" for the lowest
+}
+
+// ColumnSource is a column that a step may read. If it has the command's own id, its intact fragments are copied and not computed.
+type ColumnSource struct {
+	ID     uint32 `json:"id"`
+	Server string `json:"server"` // its name
+	Epoch  uint64 `json:"epoch"`
+	// Former says that the column is not the recorded one. It may have keys that were deleted since.
+	Former bool `json:"former,omitempty"`
+}
+
+// ColumnStatus is what has become of a ColumnCommand.
+type ColumnStatus struct {
+	Running bool   `json:"running,omitempty"`
+	Bytes   int64  `json:"bytes,omitempty"` // that the step has worked through
+	Error   string `json:"error,omitempty"`
+	// Covered comes from StepComplete. It lists the former sources with the command's id whose keys are all intact in this column, or proved dead.
+	Covered []ColumnSource `json:"covered,omitempty"`
+}
+
+// ColumnKeys is a page of a column's keys, in ascending order.
+type ColumnKeys struct {
+	Phase   ColumnPhase `json:"phase"`
+	Keys    []uint64    `json:"keys"`              // that are live in the index
+	Damaged []uint64    `json:"damaged,omitempty"` // among Keys
+	Skipped []uint64    `json:"skipped,omitempty"` // see ColumnGaps
+	Next    uint64      `json:"next,omitempty"`    // the value of after for the next page, 0 at the end
+}
