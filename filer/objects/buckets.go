@@ -226,7 +226,7 @@ func (o *Object) letGo(c *store.Change) {
 // write returns the edit that puts an object into a set.
 func (o *Object) write(set store.Set, id string, was store.Version) (store.Edit, error) {
 	head, body := o.encode()
-	if len(head) > store.MaxHeadBytes || len(body) > store.MaxValueBytes {
+	if len(head) > store.MaxHeadBytes || len(body) > store.MaxValueBytes || o.content.striped && len(o.content.chunks) > maxFragments {
 		return store.Edit{}, fmt.Errorf("%w: %d bytes of headers, metadata and tags, and %d bytes of chunk locations", ErrTooLarge, len(head), len(body))
 	}
 	return store.Edit{Set: set, Name: store.Name{Key: o.Key, ID: id}, Was: was, Head: head, Body: body}, nil

@@ -40,7 +40,7 @@ const (
 	flagsKnown    = 1<<iota - 1
 )
 
-// maxChunksInHead is how many chunks may be in the head of an object: a listing reads past them.
+// maxChunksInHead is how many chunks or stripes may be in the head of an object: a listing reads past them.
 const maxChunksInHead = 4
 
 // maxBytesInHead is how long a content that lies in its record may be to be in the head: about what such chunks take.
@@ -52,6 +52,7 @@ type content struct {
 	upload  string // "" for none
 	parts   []partSize
 	streams []sse.Stream // nil without encryption
+	striped bool         // the chunks or the parts have stripes. The head says so, also without its body
 }
 
 // partSize is a part of an object. What else is known of it is in its row.
@@ -68,6 +69,7 @@ const (
 	contentParts   = 3
 	contentPieces  = 4 // chunks of any kind: of files that were written at an offset, and then became objects
 	contentStreams = 5 // the streams of an encrypted content, followed by one of the other kinds
+	contentItems   = 6 // stripes and chunks
 )
 
 // bytes returns the bytes of a content that lies in the record, "" for any other.
@@ -111,6 +113,9 @@ func (c *content) append(b []byte) []byte {
 		b = codec.AppendText(append(b, contentBytes), data)
 		return binary.BigEndian.AppendUint32(b, crc32.Checksum(b[len(b)-len(data):], castagnoli))
 	}
+	if hasFragments(c.chunks) {
+		return appendItems(append(b, contentItems), c.chunks)
+	}
 	if c.upload == "" && slices.ContainsFunc(c.chunks, func(c codec.Chunk) bool { return !c.IsBlob() }) {
 		return codec.AppendPieces(append(b, contentPieces), c.chunks)
 	}
@@ -140,6 +145,8 @@ func (c *content) decode(kind byte, d *codec.Decoder) {
 		c.chunks = d.Chunks()
 	case contentPieces:
 		c.chunks = d.Pieces()
+	case contentItems:
+		c.chunks = decodeItems(d)
 	case contentParts:
 		if c.upload = d.Text(); c.upload == "" {
 			d.Fail()
@@ -209,7 +216,7 @@ func (o *Object) encode() (head, body []byte) {
 		b = codec.AppendText(b, o.ACL)
 	}
 	b = binary.AppendUvarint(b, uint64(o.Parts))
-	if len(o.content.chunks) <= maxChunksInHead && o.content.upload == "" && len(o.content.streams) <= 1 && len(o.content.bytes()) <= maxBytesInHead {
+	if countItems(o.content.chunks) <= maxChunksInHead && o.content.upload == "" && len(o.content.streams) <= 1 && len(o.content.bytes()) <= maxBytesInHead {
 		return o.content.append(b), nil
 	}
 	body = append(make([]byte, 0, 16+len(o.content.bytes())), contentLayout)
@@ -294,7 +301,11 @@ func decodeObject(head, body []byte) (*Object, error) {
 		if c.streams == nil {
 			c.streams = o.content.streams
 		}
+		c.striped = o.content.striped
 		o.content = c
+	}
+	if !o.content.striped && hasFragments(o.content.chunks) {
+		return nil, errValue
 	}
 	if data := o.content.bytes(); !d.Done() || (kind != contentInBody || body != nil) && !o.fitsStreams() || data != "" && o.StoredSize() != int64(len(data)) {
 		return nil, errValue

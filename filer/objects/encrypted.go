@@ -198,7 +198,7 @@ func (c *contents) upload(ctx context.Context, bucket, key string, o *Object, bo
 	if o.veil == nil {
 		up, err := c.blobs.Upload(ctx, bucket, key, body, size)
 		if err == nil {
-			o.Size, o.ETag, o.content = up.Size, hex.EncodeToString(up.MD5[:]), content{chunks: up.Chunks}
+			o.Size, o.ETag, o.content = up.Size, hex.EncodeToString(up.MD5[:]), inChunks(up.Chunks, nil)
 		}
 		return up, err
 	}
@@ -210,7 +210,7 @@ func (c *contents) upload(ctx context.Context, bucket, key string, o *Object, bo
 	up, err := c.blobs.Upload(ctx, bucket, key, ciphertext{encrypter}, size)
 	stream, md5 := encrypter.Finish(), sums.finish()
 	if err == nil {
-		o.Size, o.ETag, o.content = stream.Size, hex.EncodeToString(md5), content{chunks: up.Chunks, streams: []sse.Stream{stream}}
+		o.Size, o.ETag, o.content = stream.Size, hex.EncodeToString(md5), inChunks(up.Chunks, []sse.Stream{stream})
 	}
 	return up, err
 }
@@ -252,7 +252,7 @@ func (c *contents) uploadCopy(ctx context.Context, bucket, key string, o, from *
 		return nil, io.ErrUnexpectedEOF
 	}
 	o.Size, o.ETag, o.Checksums, o.Encryption, o.veil = from.Size, from.ETag, from.Checksums, from.Encryption, from.veil
-	o.content = content{chunks: up.Chunks, streams: from.content.streams}
+	o.content = inChunks(up.Chunks, from.content.streams)
 	return up, nil
 }
 

@@ -20,6 +20,7 @@ import (
 // objectFields and bucketFields are the fields that this release knows.
 var (
 	objectFields = fieldSet[Object]{
+		flagField(1, func(o *Object) *bool { return &o.content.striped }),
 		flagField(2, func(o *Object) *bool { return &o.HoldOff }),
 		textField(4, func(o *Object) *string { return &o.Encryption.KeyID }),
 		flagField(6, func(o *Object) *bool { return &o.Encryption.BucketKey }),

@@ -80,7 +80,14 @@ func (g *gate) admitSaved(ctx context.Context, saved *Object) error {
 	if err := g.check(ctx); err != nil {
 		return fmt.Errorf("the saved object has fields of a later format: %w", err)
 	}
-	return nil
+	if !saved.content.striped {
+		return nil
+	}
+	now, _, err := format.Read(ctx, g.store)
+	if err == nil && now < format.Stripes {
+		err = format.ErrNoStripes
+	}
+	return err
 }
 
 // NewerFeature names something in a bucket's value or in a row's head that a store of the first format can't hold. It returns "" if there is nothing.
@@ -89,6 +96,8 @@ func NewerFeature(value []byte) string {
 	if len(value) > 1 && value[0] == headLayout && value[1]&flagFields != 0 {
 		var o Object
 		switch _, err := o.decodeBrief(value); {
+		case err == nil && o.content.striped:
+			return "stripes"
 		case err == nil && o.HoldOff:
 			return "a legal hold that is OFF"
 		case err == nil && o.Encryption.KeyID != "":

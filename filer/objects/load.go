@@ -208,7 +208,7 @@ func (b *Buckets) ImportBucket(ctx context.Context, bucket *Bucket) error {
 
 // Import is LoadRow for an object of another program, whose chunks are in the volumes.
 func (b *Buckets) Import(ctx context.Context, bucket string, o Object, chunks []codec.Chunk) error {
-	o.content = content{chunks: chunks}
+	o.content = inChunks(chunks, nil)
 	edit, err := o.write(store.Objects, "", 0)
 	if err != nil {
 		return err

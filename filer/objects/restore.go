@@ -153,7 +153,7 @@ func (r Restorer) Version(ctx context.Context, item *wire.RestoreItem, content i
 	if err = cmp.Or(checkKey(item.Key), ofRequest(err)); err != nil {
 		return "", err
 	}
-	if err := r.gate.admitSaved(ctx, saved); err != nil {
+	if err := r.gate.admitSaved(ctx, saved.portable()); err != nil {
 		return "", err
 	}
 	var in *Bucket

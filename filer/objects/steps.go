@@ -31,7 +31,7 @@ const (
 type Step struct {
 	Kind       StepKind
 	Generation uint64
-	Head, Body []byte // as the home stores them
+	Head, Body []byte // as the home stores them, but without stripes
 	Parts      []wire.RestorePart
 	OwnKey     []byte // of an encrypted version, in the clear
 	Bytes      int64  // of the content that follows the step. A content that is stored in the row does not follow
@@ -75,7 +75,7 @@ func (l Link) Plan(ctx context.Context, key string, mirror []Entry, deep bool) (
 			continue
 		}
 		step := Step{Kind: StepDescribe, Generation: own.Generation}
-		if step.Head, _ = v.encode(); err == nil && own.Identity != there.Identity {
+		if step.Head, _ = v.portable().encode(); err == nil && own.Identity != there.Identity {
 			err = l.pack(ctx, &step, &v.Object)
 		}
 		if err != nil {
@@ -100,7 +100,7 @@ func (l Link) Plan(ctx context.Context, key string, mirror []Entry, deep bool) (
 // pack makes a step a StepPut.
 func (l Link) pack(ctx context.Context, s *Step, o *Object) error {
 	s.Kind, s.source = StepPut, o
-	if _, s.Body = o.encode(); o.content.bytes() == "" {
+	if _, s.Body = o.portable().encode(); o.content.bytes() == "" {
 		s.Bytes = o.StoredSize()
 	}
 	if o.veil != nil {
@@ -111,7 +111,15 @@ func (l Link) pack(ctx context.Context, s *Step, o *Object) error {
 		s.OwnKey = opened.veil.key.Export()
 	}
 	return l.b.Versions().eachPart(ctx, l.bucket, o, func(part *store.Row, _ []codec.Chunk) error {
-		s.Parts = append(s.Parts, wire.RestorePart{Number: PartNumber(part.ID), Head: part.Head})
+		head := part.Head
+		if o.content.striped {
+			p, err := objectOf(part)
+			if err != nil {
+				return err
+			}
+			head, _ = p.portable().encode()
+		}
+		s.Parts = append(s.Parts, wire.RestorePart{Number: PartNumber(part.ID), Head: head})
 		return nil
 	})
 }

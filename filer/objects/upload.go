@@ -299,6 +299,7 @@ func (o *Object) join(upload string, parts []Part) {
 		_, _ = sum.Write(one)
 		o.content.parts[i] = partSize{number: p.Number, size: p.Size}
 		o.content.streams = append(o.content.streams, p.content.streams...)
+		o.content.striped = o.content.striped || p.content.striped
 		o.Size += p.Size
 	}
 	o.ETag, o.Parts = fmt.Sprintf("%x-%d", sum.Sum(nil), len(parts)), len(parts)

@@ -23,7 +23,9 @@ type bucketBlobs struct{ service *Service }
 // Upload implements objects.Blobs. The rule for the object's path places the chunks, as it does for files. Without a rule all buckets share volumes.
 // A collection for each bucket would need its own volumes, and many buckets would use up the volume slots.
 func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader, size int64) (*objects.Upload, error) {
-	in, err := b.service.Chunks.Write(ctx, r, size, b.placeOf(bucket, key), b.service.ChunkBytes, chunks.DefaultMime)
+	at := b.placeOf(bucket, key)
+	at.Stripes = b.service.mayStripe(ctx, size)
+	in, err := b.service.Chunks.Write(ctx, r, size, at, b.service.ChunkBytes, chunks.DefaultMime)
 	if errors.Is(err, buffers.ErrBusy) {
 		err = objects.ErrBusy
 	}

@@ -38,6 +38,7 @@ type Service struct {
 
 	objects   atomic.Pointer[objects.Buckets] // which remember the settings of buckets
 	protected protectedVolumes
+	format    atomic.Pointer[knownFormat]
 }
 
 // Objects returns the S3 buckets of the store. Errors: store.ErrNoBuckets.

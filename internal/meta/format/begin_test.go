@@ -26,10 +26,10 @@ func TestBegin(t *testing.T) {
 		want   format.Number
 		err    error
 	}{
-		"new":                      {unused, census{}, format.Latest, nil},
+		"new":                      {unused, census{}, format.Latest(), nil},
 		"frozen":                   {unused, nil, format.First, nil},
 		"beside an older server":   {unused, census{"old"}, format.First, format.ErrInUse},
-		"after a crash in a start": {func(s store.Store) error { return format.Begin(ctx, s, census{}) }, census{}, format.Latest, nil},
+		"after a crash in a start": {func(s store.Store) error { return format.Begin(ctx, s, census{}) }, census{}, format.Latest(), nil},
 		"empty, but used before": {func(s store.Store) error {
 			_, err := s.SetSetting(ctx, raw.SettingID, 0, []byte("id"))
 			return err

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"strings"
 
@@ -25,9 +26,20 @@ const (
 	First Number = 1
 	// Fields allows numbered fields in objects and buckets.
 	Fields Number = 2
-	// Latest is the highest format that this release knows.
-	Latest = Fields
+	// Stripes allows contents that are stored as stripes. The number 3 is KnowsSlash.
+	Stripes Number = 4
 )
+
+// StripesVariable names the environment variable with which tests and the benchmark let a server raise a store to Stripes. Its value is 1.
+const StripesVariable = "WEED_TEST_STRIPES"
+
+// Latest returns the format to which this server raises a store. That is not Stripes by default, because such a store has no backups yet.
+func Latest() Number {
+	if os.Getenv(StripesVariable) == "1" {
+		return Stripes
+	}
+	return Fields
+}
 
 // Servers tell each other a Number that says what they know. It also grows for a feature that needs no new format of the whole store,
 // because an older release refuses only the rows that use the feature.
@@ -35,7 +47,7 @@ const (
 	// KnowsSlash is the first number of the servers that know buckets which drop a key's leading slash.
 	KnowsSlash Number = 3
 	// Known is the number of this release. A later format must be above it.
-	Known = KnowsSlash
+	Known = Stripes
 )
 
 // Setting is the name of the store's setting. Its value is the Number in decimal.
@@ -44,6 +56,8 @@ const Setting = kv.FormatKey
 var (
 	// ErrOld says that something can't be stored before the format is raised.
 	ErrOld = errors.New("the metadata store still has the format of weed 0.3.0: upgrade all servers, and run store.upgrade in weed shell")
+	// ErrNoStripes says that a saved row names stripes, and the store's format has none.
+	ErrNoStripes = errors.New("the saved object is stored as stripes, and the format of this metadata store has none: load it into a store of format 4")
 	// ErrFrozen says that a kind of store has only the first format.
 	ErrFrozen = errors.New("this kind of metadata store keeps the format of weed 0.3.0, and gets no new fields: " +
 		"weed filer.migrate moves it to the embedded store or to PostgreSQL")
@@ -85,12 +99,12 @@ func Check(ctx context.Context, c Census, to Number) error {
 // Raise gives a store the latest format. An older server that starts after the check is locked out like any later one. Errors: those of Check.
 func Raise(ctx context.Context, s store.Store, c Census) error {
 	now, version, err := Read(ctx, s)
-	if err != nil || now >= Latest {
+	if err != nil || now >= Latest() {
 		return err
 	}
-	if err := Check(ctx, c, Latest); err != nil {
+	if err := Check(ctx, c, Latest()); err != nil {
 		return err
 	}
-	_, err = s.SetSetting(ctx, Setting, version, strconv.AppendUint(nil, uint64(Latest), 10))
+	_, err = s.SetSetting(ctx, Setting, version, strconv.AppendUint(nil, uint64(Latest()), 10))
 	return err
 }

@@ -50,8 +50,8 @@ func (b *beginning) step(ctx context.Context) bool {
 	if r.raft.Ready(ctx) != nil || !r.isNew(ctx) {
 		return false
 	}
-	unknown, older := r.census(ctx, format.Latest)
-	if older = append(older, b.olderClients(format.Latest)...); len(older) > 0 {
+	unknown, older := r.census(ctx, format.Latest())
+	if older = append(older, b.olderClients(format.Latest())...); len(older) > 0 {
 		r.cfg.Log.Warn(format.KeptAdvice, "reason", strings.Join(older, "; "))
 		return true
 	}

@@ -28,7 +28,7 @@ func TestFormatIsRaisedOnlyWithoutOlderProcesses(t *testing.T) {
 	}
 	server.Query("postgres", "UPDATE weed_processes SET seen = now() - interval '11 seconds' WHERE id = 7")
 	must(t, format.Raise(t.Context(), s, s))
-	if now, _, err := format.Read(t.Context(), open(t, server.URL("postgres"), storetest.Options())); err != nil || now != format.Latest || version() != 2 {
+	if now, _, err := format.Read(t.Context(), open(t, server.URL("postgres"), storetest.Options())); err != nil || now != format.Latest() || version() != 2 {
 		t.Errorf("afterwards: format %d, %v, version %d", now, err, version())
 	}
 
