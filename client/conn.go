@@ -43,6 +43,7 @@ type outgoing struct {
 	idempotent  bool
 	answerField func(name, value []byte) // see Request
 	watched     bool                     // see startWatched
+	timeout     time.Duration            // instead of Config.IOTimeout, unless it is 0
 
 	anonymous bool // the connection must not prove the secret
 
@@ -88,6 +89,13 @@ func (cn *conn) finish(complete bool) {
 		cn.stop = nil
 	}
 	cn.host.put(cn, complete && !cn.noReuse && cn.br.Buffered() == 0)
+}
+
+// setTimeout sets how long the connection may stand still, from the next touch on.
+func (cn *conn) setTimeout(timeout time.Duration) {
+	if timeout != cn.ioTimeout {
+		cn.ioTimeout, cn.deadline = timeout, time.Time{}
+	}
 }
 
 // touch moves the deadline of the connection. It is moved in coarse steps: setting it costs.

@@ -24,14 +24,26 @@ func (c *Client) Delete(ctx context.Context, fid string) (size int64, err error)
 	return size, nil
 }
 
+// deleted is the response to a delete.
+type deleted struct {
+	Size int64 `json:"size"`
+}
+
 func (c *Client) delete(ctx context.Context, fid string) (int64, error) {
-	if strings.ContainsAny(fid, "?#% ") {
+	id, err := blob.ParseFileID(fid)
+	if err != nil || strings.ContainsAny(fid, "?#% ") {
 		return 0, invalid("fid %.100q", fid)
 	}
-	var answer struct {
-		Size int64 `json:"size"`
+	set, err := c.Columns().Locate(ctx, id.Volume)
+	if err != nil {
+		return 0, err
 	}
-	err := c.onReplicas(ctx, fid, false, func(host string, _ bool) error {
+	var answer deleted
+	if set != nil {
+		err = c.Columns().delete(ctx, id, &answer)
+		return answer.Size, err
+	}
+	err = c.onReplicas(ctx, fid, false, func(host string, _ bool) error {
 		o := outgoing{method: fasthttp.MethodDelete, host: host, path: "/" + fid, idempotent: true, fid: fid, use: trust.Write}
 		return c.callJSON(ctx, &o, &answer)
 	})

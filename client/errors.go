@@ -23,6 +23,8 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 	// ErrNotReached says, besides ErrUnavailable, that there was no connection: nothing was asked for.
 	ErrNotReached = errors.New("not reached")
+	// ErrLate says, besides ErrUnavailable, that FragmentOptions.Timeout has passed.
+	ErrLate = errors.New("late")
 	// ErrShardsLost says, besides ErrUnavailable, that too few shards of an erasure-coded volume can be read for this blob.
 	ErrShardsLost = errors.New("too few shards")
 	// ErrInvalid says that a parameter is malformed: a fid, ttl, replication, header or data center.
@@ -67,6 +69,9 @@ func (e *StatusError) Error() string {
 func (e *StatusError) Unwrap() error {
 	if RefusalOf(e) == wire.RefusedNoVolume { // its statuses, 404 and 500, would be misread
 		return ErrNoFreeVolumes
+	}
+	if e.Kind == wire.RefusedOtherColumn {
+		return ErrUnavailable
 	}
 	switch e.Status {
 	case http.StatusNotFound, http.StatusGone:

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -209,6 +210,7 @@ func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
 		if err != nil {
 			return nil, err
 		}
+		cn.setTimeout(cmp.Or(o.timeout, c.cfg.IOTimeout))
 		err = cn.exchange(ctx, o)
 		if err == nil && c.wantsToken(cn, o) {
 			_, err = cn.appendBody(nil, o.method, 64<<10)
@@ -223,6 +225,9 @@ func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
 		stale := cn.reused && !cn.answered && !isTimeout(err) && ctx.Err() == nil
 		host := cn.host
 		cn.finish(false)
+		if o.timeout != 0 && isTimeout(err) && ctx.Err() == nil {
+			return nil, fmt.Errorf("%w: %s is %w after %v", ErrUnavailable, o.host, ErrLate, o.timeout)
+		}
 		if !stale || !o.idempotent || !o.stream.rewind() {
 			return nil, c.cause(ctx, o.host, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // Location is a volume server that holds a copy of a volume.
@@ -34,49 +35,66 @@ func (c *Client) Lookup(ctx context.Context, volume uint32) ([]Location, error) 
 
 // lookup also tells when the answer was got.
 func (c *Client) lookup(ctx context.Context, volume uint32) ([]Location, time.Time, error) {
-	if locs, at, ok := c.lookups.get(volume, c.clock.Now().Add(-c.cfg.LookupTTL)); ok {
-		return locs, at, nil
-	}
-	id := strconv.FormatUint(uint64(volume), 10)
-	shared := c.lookups.inFlight.DoChan(id, func() (any, error) {
-		e, err := c.askLocations(id)
-		if err != nil {
-			c.lookups.forget(volume, e.at)
-		} else {
-			c.lookups.put(volume, e)
+	e, err := c.locate(ctx, volume, c.cfg.LookupTTL)
+	if err == nil && len(e.locs) == 0 { // a column that is being rebuilt
+		if e, err = c.locate(ctx, volume, lookupFreshness); err == nil && len(e.locs) == 0 {
+			err = fmt.Errorf("%w: no server holds the volume now", ErrUnavailable)
 		}
-		return e, err
-	})
+	}
+	return e.locs, e.at, err
+}
+
+// locate returns a response of the masters that is at most so old.
+func (c *Client) locate(ctx context.Context, volume uint32, age time.Duration) (lookupEntry, error) {
+	if e, ok := c.lookups.get(volume, c.clock.Now().Add(-age)); ok {
+		return e, nil
+	}
 	select {
-	case result := <-shared:
-		e := result.Val.(lookupEntry)
-		return e.locs, e.at, result.Err
+	case result := <-c.startLookup(volume):
+		return result.Val.(lookupEntry), result.Err
 	case <-ctx.Done():
-		return nil, time.Time{}, ctx.Err()
+		return lookupEntry{}, ctx.Err()
 	}
 }
 
+// startLookup renews an entry of the cache in the background. The entry stays while no master responds.
+func (c *Client) startLookup(volume uint32) <-chan singleflight.Result {
+	return c.lookups.inFlight.DoChan(strconv.FormatUint(uint64(volume), 10), func() (any, error) {
+		e, err := c.askLocations(volume)
+		switch {
+		case err == nil:
+			c.lookups.put(volume, e)
+		case isMissing(err):
+			c.lookups.forget(volume, e.at)
+		}
+		return e, err
+	})
+}
+
 // askLocations asks the masters where a volume is. Several callers share the request, so it does not end with the context of any caller.
-func (c *Client) askLocations(volume string) (lookupEntry, error) {
+func (c *Client) askLocations(volume uint32) (lookupEntry, error) {
 	ctx, cancel := context.WithTimeout(c.root, c.cfg.IOTimeout)
 	defer cancel()
 	var answer struct {
-		Locations []Location `json:"locations"`
+		Locations []Location        `json:"locations"`
+		Set       *wire.SetLocation `json:"set"`
 	}
 	at := c.clock.Now()
-	err := c.askMaster(ctx, "/dir/lookup?volumeId="+volume, &answer)
+	err := c.askMaster(ctx, "/dir/lookup?volumeId="+strconv.FormatUint(uint64(volume), 10), &answer)
 	switch {
 	case c.root.Err() != nil:
 		err = ErrClosed
 	case err != nil && ctx.Err() != nil:
 		err = fmt.Errorf("%w: no master responded within %v", ErrUnavailable, c.cfg.IOTimeout)
+	case err == nil && answer.Set != nil:
+		err = c.acceptSet(answer.Set, volume)
 	case err == nil && len(answer.Locations) == 0:
 		err = fmt.Errorf("%w: no server holds the volume", ErrNotFound)
 	}
 	for i := 0; c.cfg.UsePublicURLs && i < len(answer.Locations); i++ {
 		answer.Locations[i].URL = answer.Locations[i].PublicURL
 	}
-	return lookupEntry{locs: answer.Locations, at: at}, err
+	return lookupEntry{locs: answer.Locations, set: answer.Set, at: at}, err
 }
 
 // lookupCache keeps the locations of a bounded number of volumes, and lets one question be asked once.
@@ -90,6 +108,7 @@ type lookupCache struct {
 
 type lookupEntry struct {
 	locs []Location
+	set  *wire.SetLocation // nil unless the volume is a column
 	at   time.Time
 }
 
@@ -99,11 +118,11 @@ func (l *lookupCache) init(limit int) {
 }
 
 // get returns an answer that is not older than oldest.
-func (l *lookupCache) get(volume uint32, oldest time.Time) ([]Location, time.Time, bool) {
+func (l *lookupCache) get(volume uint32, oldest time.Time) (lookupEntry, bool) {
 	l.mu.RLock()
 	e, ok := l.entries[volume]
 	l.mu.RUnlock()
-	return e.locs, e.at, ok && e.at.After(oldest)
+	return e, ok && e.at.After(oldest)
 }
 
 // put keeps an answer. A full cache evicts another volume.

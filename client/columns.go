@@ -1,0 +1,177 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/erasure"
+	"weed/internal/erasure/stripe"
+	"weed/internal/security/trust"
+	"weed/internal/wire"
+)
+
+// fragmentBodyTimeout ends a response that stops in the middle. Its server has read the fragment from the disk before the response began.
+const fragmentBodyTimeout = 5 * time.Second
+
+// Columns makes the requests of weed's own servers for the fragments of stripes. No request for a fragment waits for a server that asks for
+// patience, because the caller has another way: a writer has another set, and a reader has the other fragments.
+type Columns struct{ c *Client }
+
+// Columns returns the client's requests for fragments.
+func (c *Client) Columns() Columns { return Columns{c} }
+
+// Assign asks the masters for keys in a set. The assignment has no set if the caller is to write copies.
+func (k Columns) Assign(ctx context.Context, request wire.AssignStripes) (a wire.StripeAssignment, err error) {
+	o := outgoing{method: fasthttp.MethodPost, path: wire.PathStripeAssign, mime: "application/json", idempotent: true}
+	if o.body, err = json.Marshal(request); err == nil {
+		err = k.c.callMaster(ctx, o, &a)
+	}
+	if err == nil && a.Set != nil {
+		err = k.c.acceptSet(a.Set, a.Set.First)
+	}
+	if err != nil {
+		return wire.StripeAssignment{}, fmt.Errorf("assign stripes: %w", err)
+	}
+	return a, nil
+}
+
+// acceptSet checks what the masters say about the set of a column, and chooses the addresses.
+func (c *Client) acceptSet(set *wire.SetLocation, column uint32) error {
+	scheme := erasure.Scheme{Data: set.Data, Parity: set.Parity}
+	if scheme.Check() != nil || len(set.Columns) != scheme.Shards() || column-set.First >= uint32(len(set.Columns)) {
+		return fmt.Errorf("%w: the master has sent a malformed set for volume %d", ErrUnavailable, column)
+	}
+	for i := 0; c.cfg.UsePublicURLs && i < len(set.Columns); i++ {
+		set.Columns[i].URL = set.Columns[i].PublicURL
+	}
+	return nil
+}
+
+// Locate returns the set of a column, or nil for an ordinary volume. It is cached like Lookup. Callers must not change the result.
+func (k Columns) Locate(ctx context.Context, volume blob.VolumeID) (*wire.SetLocation, error) {
+	e, err := k.c.locate(ctx, uint32(volume), k.c.cfg.LookupTTL)
+	return e.set, err
+}
+
+// Relocate is Locate with a response that is at most a second old.
+func (k Columns) Relocate(ctx context.Context, volume blob.VolumeID) (*wire.SetLocation, error) {
+	e, err := k.c.locate(ctx, uint32(volume), lookupFreshness)
+	return e.set, err
+}
+
+// request addresses a fragment. It fails for a column that is known not to respond.
+func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID) (*outgoing, error) {
+	position := uint32(fid.Volume) - set.First
+	if position >= uint32(len(set.Columns)) {
+		return nil, invalid("volume %d is not in the set of volume %d", fid.Volume, set.First)
+	}
+	column, text := set.Columns[position], fid.String()
+	if column.URL == "" {
+		return nil, fmt.Errorf("%w: no server has volume %d", ErrUnavailable, fid.Volume)
+	}
+	// A put finds out for itself: one late probe of a busy server must not turn stripes into copies.
+	watched := method != fasthttp.MethodPut
+	if watched && k.c.isSilent(k.c.blobKey(column.URL)) {
+		return nil, fmt.Errorf("%s: %w", column.URL, errSilent)
+	}
+	return &outgoing{method: method, host: column.URL, path: "/" + text, idempotent: true, fid: text, use: trust.Fragment, watched: watched,
+		header: append(make([]Field, 0, 4), Field{wire.HeaderColumn, strconv.FormatUint(column.Epoch, 10)})}, nil
+}
+
+// Put stores a fragment with its header and further pairs. It succeeds only if the server reports the header's checksum.
+func (k Columns) Put(ctx context.Context, set *wire.SetLocation, fid blob.FileID, h *stripe.Header, data []byte, pairs map[string]string) error {
+	o, err := k.request(set, fasthttp.MethodPut, fid)
+	if err != nil {
+		return err
+	}
+	o.body = data
+	o.header = append(o.header, Field{wire.HeaderWhileConnected, "1"}, Field{pairPrefix + stripe.Pair, h.Text(fid.Key)})
+	for _, name := range sortedKeys(pairs) {
+		o.header = append(o.header, Field{pairPrefix + name, pairs[name]})
+	}
+	var stored UploadResult
+	if err := k.c.send(ctx, o, &stored); err != nil {
+		return fmt.Errorf("upload %s: %w", fid, err)
+	}
+	sum, err := strconv.ParseUint(strings.Trim(stored.ETag, `"`), 16, 32)
+	if want := h.Sums[uint32(fid.Volume)-set.First]; err != nil || uint32(sum) != want || stored.Size != int64(len(data)) {
+		return fmt.Errorf("upload %s: %w: %s has stored %d bytes with the checksum %s instead of %d with %08x",
+			fid, ErrUnavailable, o.host, stored.Size, stored.ETag, len(data), want)
+	}
+	return nil
+}
+
+// FragmentOptions says how a fragment is read. The zero value reads all of it.
+type FragmentOptions struct {
+	Range   string        // see DownloadOptions
+	Timeout time.Duration // for the beginning of the response; 0 is Config.IOTimeout
+}
+
+// Open reads a fragment from its column, and also returns the text of its stripe.Header. ErrNotFound says that this column lacks the key.
+func (k Columns) Open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (d *Download, header string, err error) {
+	if d, header, err = k.open(ctx, set, fid, opts); err == nil {
+		return d, header, nil
+	}
+	// The column may have moved. The reader does not wait for the masters, which may have lost the same disk.
+	if _, fresh := k.c.lookups.get(set.First, k.c.clock.Now().Add(-lookupFreshness)); !fresh && ctx.Err() == nil {
+		k.c.startLookup(set.First)
+	}
+	return nil, "", fmt.Errorf("download %s: %w", fid, err)
+}
+
+func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (*Download, string, error) {
+	o, err := k.request(set, fasthttp.MethodGet, fid)
+	if err != nil {
+		return nil, "", err
+	}
+	o.use, o.timeout = trust.Read, opts.Timeout
+	if opts.Range != "" {
+		o.header = append(o.header, Field{fasthttp.HeaderRange, opts.Range})
+	}
+	cn, err := k.c.start(ctx, o)
+	if err != nil {
+		return nil, "", err
+	}
+	cn.setTimeout(min(fragmentBodyTimeout, k.c.cfg.IOTimeout))
+	if status := cn.head.StatusCode(); status != http.StatusOK && status != http.StatusPartialContent {
+		return nil, "", k.c.finishError(ctx, cn, o)
+	}
+	header := string(cn.head.Peek(stripe.Pair))
+	d, err := k.c.newDownload(ctx, cn, o, o.fid, true)
+	return d, header, err
+}
+
+// Suspect asks a column to repair a fragment.
+func (k Columns) Suspect(ctx context.Context, set *wire.SetLocation, fid blob.FileID) error {
+	to, err := k.request(set, fasthttp.MethodPost, fid)
+	if err != nil {
+		return err
+	}
+	path := wire.PathColumnSuspect + "?fid=" + url.QueryEscape(to.fid)
+	return k.c.callJSON(ctx, &outgoing{method: to.method, host: to.host, path: path, idempotent: true, watched: true}, nil)
+}
+
+// delete deletes one fragment. Its lookup is fresh, because a former holder that is cut off from the masters would confirm the deletion.
+func (k Columns) delete(ctx context.Context, fid blob.FileID, response *deleted) error {
+	set, err := k.Relocate(ctx, fid.Volume)
+	if err != nil {
+		return err
+	}
+	if set == nil {
+		return fmt.Errorf("%w: volume %d has just left its set", ErrUnavailable, fid.Volume)
+	}
+	o, err := k.request(set, fasthttp.MethodDelete, fid)
+	if err != nil {
+		return err
+	}
+	return k.c.callJSON(ctx, o, response)
+}
