@@ -1,6 +1,9 @@
 package chunks
 
-import "time"
+import (
+	"context"
+	"time"
+)
 
 // A volume server reads and verifies a whole chunk before it responds. So a request that is sent early brings the chunk into that server's
 // page cache, while the client gets the chunks before it. The responses wait in the kernel, and take no memory of this process.
@@ -14,6 +17,8 @@ const (
 	maxAhead = 8
 	// maxAheadOfAll bounds those of all reads, apart from the next chunk of each. Each takes a connection or a file descriptor.
 	maxAheadOfAll = 64
+	// A chunk counts as so many fragments there. The fragments of a stripe are on different disks, so a read needs more of them at once.
+	chunkWeight = 4
 	// slowOpen is a wait for a chunk that the page cache does not explain.
 	slowOpen = 2 * time.Millisecond
 	// staleAhead is how long a response may lie unread before the read goes less far ahead.
@@ -22,8 +27,13 @@ const (
 
 // readAhead is the pieces of a Reader that are requested early.
 type readAhead struct {
-	requests []chan opened // for pieces[1:], in order
-	depth    int           // how many there should be; 0 is one, near the end of the current piece
+	requests []request // for pieces[1:], in order
+	depth    int       // how many there should be; 0 is one, near the end of the current piece
+}
+
+type request struct {
+	response chan opened
+	weight   int64 // in Store.aheads, unless it is the first request
 }
 
 // opened is the response for a piece.
@@ -48,6 +58,9 @@ func (r *Reader) openFirst() (source, error) {
 		return r.owner.openPiece(r.ctx, r.pieces[0])
 	}
 	began := time.Now()
+	if f := r.pieces[0].chunk.Fragment; f.Data > 0 { // the disks of the first stripe seek at the same time
+		r.requestAhead(int(f.Data-f.Position) - 1)
+	}
 	first, err := r.owner.openPiece(r.ctx, r.pieces[0])
 	r.ahead.adapt(time.Since(began))
 	return first, err
@@ -60,22 +73,50 @@ func (r *Reader) prefetch() {
 	if r.pieces[0].length <= aheadBytes {
 		want = max(want, 1)
 	}
-	for n := len(a.requests); n < min(want, len(r.pieces)-1) && (n == 0 || r.owner.aheads.TryAcquire(1)); n++ {
-		response, p := make(chan opened, 1), r.pieces[1+n]
-		a.requests = append(a.requests, response)
+	if k := int(r.pieces[0].chunk.Fragment.Data); k > 0 && a.depth > 0 { // each disk has its next fragment to read
+		want = 2*k - 1
+	}
+	r.requestAhead(want)
+}
+
+// requestAhead opens pieces until so many are ahead of the current piece.
+func (r *Reader) requestAhead(want int) {
+	a := &r.ahead
+	for n := len(a.requests); n < min(want, len(r.pieces)-1); n++ {
+		p, weight := r.pieces[1+n], int64(chunkWeight)
+		if p.chunk.IsFragment() {
+			weight = 1
+		}
+		if n > 0 && !r.owner.aheads.TryAcquire(weight) {
+			return
+		}
+		response := make(chan opened, 1)
+		a.requests = append(a.requests, request{response, weight})
 		go func() {
-			d, _ := r.owner.openPiece(r.ctx, p) // move tries again when it gets there, and reports the error
+			d, _ := r.owner.openEarly(r.ctx, p) // move tries again when it gets there, and reports the error
 			response <- opened{d, time.Now()}
 		}()
 	}
 }
 
+// openEarly is openPiece that computes no fragment. A read that held memory for a later piece could keep its current piece from getting any.
+func (s *Store) openEarly(ctx context.Context, p piece) (source, error) {
+	if !p.chunk.IsFragment() {
+		return s.openPiece(ctx, p)
+	}
+	set, err := setOf(ctx, p, s.cfg.Client.Columns().Locate)
+	if err != nil {
+		return nil, err
+	}
+	return s.openUnlessLate(ctx, p, set)
+}
+
 // takeAhead waits for the first response.
 func (r *Reader) takeAhead() opened {
 	a := &r.ahead
-	o := <-a.requests[0]
+	o := <-a.requests[0].response
 	if a.requests = a.requests[1:]; len(a.requests) > 0 {
-		r.owner.aheads.Release(1)
+		r.owner.aheads.Release(a.requests[0].weight)
 	}
 	return o
 }

@@ -3,6 +3,7 @@ package chunks
 import (
 	"context"
 	"errors"
+	"golang.org/x/sync/errgroup"
 	"log/slog"
 	"sync"
 	"time"
@@ -30,8 +31,8 @@ type cleaner struct {
 }
 
 type release struct {
-	claim string
-	first int
+	claims []string // the records of one claim
+	first  int
 }
 
 func newCleaner(life context.Context, s store.Store, log *slog.Logger, kick func()) *cleaner {
@@ -47,10 +48,10 @@ func (c *cleaner) abandon(uses []store.Use) {
 	c.poke()
 }
 
-func (c *cleaner) release(claim string, first int) {
+func (c *cleaner) release(claims []string, first int) {
 	c.mu.Lock()
 	if len(c.releases) < maxCleanupTasks {
-		c.releases = append(c.releases, release{claim, first})
+		c.releases = append(c.releases, release{claims, first})
 	}
 	c.mu.Unlock()
 	c.poke()
@@ -114,7 +115,11 @@ func (c *cleaner) work(ctx context.Context) error {
 		}
 	}
 	for err == nil && len(releases) > 0 {
-		if err = c.store.ReleaseClaim(ctx, releases[0].claim, releases[0].first); err == nil {
+		var all errgroup.Group // so that the records share a commit
+		for _, claim := range releases[0].claims {
+			all.Go(func() error { return c.store.ReleaseClaim(ctx, claim, releases[0].first) })
+		}
+		if err = all.Wait(); err == nil {
 			releases = releases[1:]
 			c.kick()
 		}

@@ -8,22 +8,23 @@ import (
 	"weed/filer/internal/buffers"
 )
 
-// holdTime is how long a chunk may go on filling while other uploads are short of memory.
-const holdTime = 250 * time.Millisecond
+// holdTime is how long a chunk may go on filling while other uploads are short of memory. A stripe is four times as long.
+const holdTime, stripeHoldTime = 250 * time.Millisecond, time.Second
 
 // A chunker collects the bytes of one upload into chunks, and passes them to its pipeline.
 //
 // A read from the client never writes directly into a chunk's buffer. So a timer can store the chunk and free the buffer while the client is slow or
 // silent. Such a client then holds only its window.
 type chunker struct {
-	pipeline   *pipeline
-	buffers    *buffers.Pool
-	chunkBytes int64
-	declared   int64 // the expected length, -1 if it is not known
-	fillTime   time.Duration
+	pipeline *pipeline
+	buffers  *buffers.Pool
+	largest  int64 // chunk or stripe
+	declared int64 // the expected length, -1 if it is not known
+	fillTime time.Duration
 
 	mu        sync.Mutex // guards the fields below, and the calls to the pipeline
-	chunk     []byte     // nil between chunks; it is full at its capacity
+	chunk     *payload   // nil between chunks
+	limit     int        // the length at which it is full
 	size      int64      // bytes written
 	want      int64      // size of the next chunk; it follows the client's speed
 	begun     time.Time  // when the current chunk was started
@@ -41,11 +42,11 @@ func (c *chunker) write(ctx context.Context, p []byte) error {
 				return err
 			}
 		}
-		n := min(len(p), cap(c.chunk)-len(c.chunk))
-		c.chunk, p = append(c.chunk, p[:n]...), p[n:]
+		n := min(len(p), c.limit-len(c.chunk.data))
+		c.chunk.data, p = append(c.chunk.data, p[:n]...), p[n:]
 		c.size += int64(n)
 		// The chunk at the declared end is left for finish, because it may be the only chunk.
-		if len(c.chunk) == cap(c.chunk) && (len(p) > 0 || c.size != c.declared) {
+		if len(c.chunk.data) == c.limit && (len(p) > 0 || c.size != c.declared) {
 			c.send(ctx, 2*c.want)
 		}
 	}
@@ -53,16 +54,18 @@ func (c *chunker) write(ctx context.Context, p []byte) error {
 }
 
 // begin gets the buffer for the next chunk.
-func (c *chunker) begin(ctx context.Context) error {
-	want := c.want
-	if left := c.declared - c.size; left > 0 {
+func (c *chunker) begin(ctx context.Context) (err error) {
+	want, left := c.want, c.declared-c.size
+	if left > 0 {
 		want = min(want, left)
 	}
-	buf, err := c.pipeline.nextBuffer(ctx, min(buffers.PowerOfTwo(want), c.chunkBytes))
-	if err != nil {
-		return err
+	if c.chunk, c.limit = c.pipeline.nextStripe(ctx, want, left); c.chunk == nil {
+		if c.chunk, err = c.pipeline.nextChunk(ctx, want); err != nil {
+			return err
+		}
+		c.limit = cap(c.chunk.data)
 	}
-	c.chunk, c.begun, c.shortages = buf[:0], time.Now(), c.buffers.Shortages.Load()
+	c.begun, c.shortages = time.Now(), c.buffers.Shortages.Load()
 	if c.timer == nil {
 		c.timer = time.AfterFunc(min(holdTime, c.fillTime), func() { c.check(ctx) })
 	} else {
@@ -78,21 +81,30 @@ func (c *chunker) check(ctx context.Context) {
 	age := time.Since(c.begun)
 	switch {
 	case c.chunk == nil:
-	case age >= c.fillTime, age >= holdTime && c.buffers.ShortSince(c.shortages):
-		c.send(ctx, 2*int64(len(c.chunk)))
+	case age >= c.fillTime, c.holdsOthersUp(age):
+		c.send(ctx, 2*int64(len(c.chunk.data)))
 	default:
 		c.timer.Reset(holdTime)
 	}
 }
 
+// holdsOthersUp reports whether the chunk has had its time, and another upload is short of memory.
+func (c *chunker) holdsOthersUp(age time.Duration) bool {
+	short := c.buffers.ShortSince(c.shortages)
+	if c.chunk.share == nil {
+		return short && age >= holdTime
+	}
+	return (short || c.pipeline.owner.stripes.waiting.Load() > 0) && age >= stripeHoldTime
+}
+
 // send passes the chunk to the pipeline, and sets the size of the next chunk.
 func (c *chunker) send(ctx context.Context, next int64) {
 	c.pipeline.send(ctx, c.chunk)
-	c.chunk, c.want = nil, min(next, c.chunkBytes)
+	c.chunk, c.want = nil, min(next, c.largest)
 }
 
 // finish returns the last chunk, nil if all were sent. The caller gives its buffer back.
-func (c *chunker) finish() []byte {
+func (c *chunker) finish() *payload {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.timer != nil {

@@ -7,9 +7,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"weed/client"
 	"weed/filer/store"
@@ -17,16 +20,17 @@ import (
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 )
 
 const (
 	smallClaim = 256 // fids in a claim for small chunks
 	largeClaim = 32  // fids in a claim for large chunks: fewer, so that the chunks spread over volumes
-	// Runs of large chunks use several claims in turns, which are called stripes. A volume writes and syncs one batch at a time, so it takes
-	// several volumes to keep the disks and the processors busy. There is a stripe for every stripeBytes of buffers.
-	fewestStripes, stripeBytes = 4, 2 * runBytes
-	largeFromBytes             = 512 << 10
-	claimIdle                  = 5 * time.Minute // a claim that is unused for this long is released
+	// Runs of large chunks use several claims in turns, which are called tracks. A volume writes and syncs one batch at a time, so it takes
+	// several volumes to keep the disks and the processors busy. There is a track for every trackBytes of buffers.
+	fewestTracks, trackBytes = 4, 2 * runBytes
+	largeFromBytes           = 512 << 10
+	claimIdle                = 5 * time.Minute // a claim that is unused for this long is released
 )
 
 // Placement decides where a chunk may be stored. The zero value leaves the choice to the masters.
@@ -34,7 +38,7 @@ type Placement struct {
 	Collection, Replication, TTL, DataCenter, Rack, DataNode string
 
 	large  bool
-	stripe uint32 // for large chunks
+	track  uint32 // for large chunks
 	Bucket bool   // the chunk belongs to an S3 object
 	// Stripes says that the content's row can name stripes.
 	Stripes bool
@@ -47,28 +51,28 @@ func (at *Placement) options(near string) client.AssignOptions {
 		DataCenter: at.DataCenter, Rack: at.Rack, DataNode: at.DataNode, Near: near, Streams: at.large && near != ""}
 }
 
-// nextStripe returns the stripe for the next run of large chunks. Several stripes may have claims on one volume. So it is the volumes
+// nextTrack returns the track for the next run of large chunks. Several tracks may have claims on one volume. So it is the volumes
 // that take turns, and the disks of such a volume do not get twice the work.
-func (c *claims) nextStripe(at Placement) uint32 {
+func (c *claims) nextTrack(at Placement) uint32 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.runs++
-	at.InlineBytes, at.stripe = 0, uint32(c.runs%uint64(c.stripes))
+	at.InlineBytes, at.Stripes, at.track = 0, false, uint32(c.runs%uint64(c.tracks))
 	best := c.open[at]
 	if best == nil {
-		return at.stripe
+		return at.track
 	}
-	for at.stripe = range c.stripes {
+	for at.track = range c.tracks {
 		if n := c.open[at]; n != nil && cmp.Or(cmp.Compare(n.lastRun, best.lastRun), cmp.Compare(best.next, n.next)) < 0 {
 			best = n
 		}
 	}
-	for at.stripe = range c.stripes {
+	for at.track = range c.tracks {
 		if n := c.open[at]; n != nil && n.first.Volume == best.first.Volume {
 			n.lastRun = c.runs
 		}
 	}
-	return best.key.stripe
+	return best.key.track
 }
 
 // slot is a fid to upload to. Every slot must be settled, used or not.
@@ -78,13 +82,23 @@ type slot struct {
 	fid   blob.FileID
 }
 
-func (s slot) use() store.Use { return store.Use{Claim: s.claim.id, Index: s.index} }
+// usesOf returns the fids of slots. The slot of a stripe has one in each column.
+func usesOf(slots []slot) []store.Use {
+	uses := make([]store.Use, 0, len(slots))
+	for _, s := range slots {
+		for _, id := range s.claim.ids {
+			uses = append(uses, store.Use{Claim: id, Index: s.index})
+		}
+	}
+	return uses
+}
 
 // claim is a range of fids that is reserved in the store.
 type claim struct {
-	id    string
+	ids   []string // of its records in the store: one for each volume
 	first blob.FileID
-	host  string // the volume server to write to
+	host  string            // the volume server to write to
+	set   *wire.SetLocation // instead of host, for stripes
 	count int
 	key   Placement
 
@@ -99,6 +113,11 @@ type claim struct {
 	lastRun   uint64 // the last run that has gone to its volume
 }
 
+// has reports whether the claim's fids are in a volume.
+func (n *claim) has(volume blob.VolumeID) bool {
+	return n.first.Volume <= volume && int(volume-n.first.Volume) < len(n.ids)
+}
+
 // claims hands out fids. It keeps at most one open claim for each placement.
 type claims struct {
 	client   *client.Client
@@ -106,17 +125,18 @@ type claims struct {
 	owner    string
 	near     string // see Config.Near
 	lifetime time.Duration
-	stripes  uint32
+	tracks   uint32
 	cleaner  *cleaner
 	now      func() time.Time
 	clock    *trustedtime.Clock // for the ends of claims, which other filers read
 	pace     pace
 	misdated map[string]misdatedClaim // by id; only clean uses it
 
-	mu    sync.Mutex
-	open  map[Placement]*claim
-	fills map[Placement]*fill
-	runs  uint64 // counts the runs of large chunks
+	mu     sync.Mutex
+	open   map[Placement]*claim
+	fills  map[Placement]*fill
+	paused map[Placement]time.Time // until when a placement gets no stripes
+	runs   uint64                  // counts the runs of large chunks
 }
 
 // A misdatedClaim ends much later than a good clock allows. Its owner may still run, so it is released only when nobody renews it.
@@ -143,7 +163,11 @@ func NewID() string {
 func (c *claims) take(ctx context.Context, at Placement, bytes int, avoid blob.VolumeID) (slot, error) {
 	for {
 		c.mu.Lock()
-		if open := c.open[at]; open != nil && open.first.Volume != avoid {
+		if c.pausedLocked(at) {
+			c.mu.Unlock()
+			return slot{}, errNoSet
+		}
+		if open := c.open[at]; open != nil && !open.has(avoid) {
 			s := slot{claim: open, index: open.next, fid: open.first}
 			s.fid.Key += blob.Key(open.next)
 			open.next++
@@ -167,7 +191,7 @@ func (c *claims) take(ctx context.Context, at Placement, bytes int, avoid blob.V
 		if f.err != nil {
 			return slot{}, f.err
 		}
-		if f.claim.first.Volume == avoid {
+		if f.claim.has(avoid) {
 			avoid = 0 // there is no other volume
 		}
 	}
@@ -187,7 +211,7 @@ func (c *claims) fillLocked(at Placement, avoid blob.VolumeID) *fill {
 		c.mu.Lock()
 		delete(c.fills, at)
 		if f.err == nil {
-			if old := c.open[at]; old != nil && old.first.Volume == avoid {
+			if old := c.open[at]; old != nil && old.has(avoid) {
 				c.closeLocked(old)
 			}
 			if c.open[at] == nil {
@@ -213,6 +237,9 @@ func (c *claims) spareLocked(n *claim) {
 
 // make assigns fids and claims them.
 func (c *claims) make(ctx context.Context, at Placement, avoid blob.VolumeID) (*claim, error) {
+	if at.Stripes {
+		return c.makeForStripes(ctx, at, avoid)
+	}
 	count := smallClaim
 	if at.large {
 		count = largeClaim
@@ -235,16 +262,29 @@ func (c *claims) make(ctx context.Context, at Placement, avoid blob.VolumeID) (*
 			break
 		}
 	}
-	n := &claim{id: NewID(), first: first, host: a.URL, count: min(max(a.Count, 1), count), key: at, touched: c.now(),
+	n := &claim{first: first, host: a.URL, count: min(max(a.Count, 1), count), key: at, touched: c.now(),
 		leftBytes: cmp.Or(max(a.MostBytes, 0), math.MaxInt64)}
 	c.pace.set(a.BytesPerSecond)
-	err := c.store.AddClaim(ctx, store.Claim{ID: n.id, Owner: c.owner, FID: first.String(), Count: n.count,
-		Until: c.clock.Trusted(c.now()).Add(c.lifetime)})
-	if err != nil {
-		c.cleaner.release(n.id, 0) // the failed call may still have taken effect
-		return nil, fmt.Errorf("reserve fids: %w", err)
+	return n, c.record(ctx, n, 1)
+}
+
+// record reserves the fids of a claim in so many consecutive volumes. The records share a commit of the store.
+func (c *claims) record(ctx context.Context, n *claim, volumes int) error {
+	var all errgroup.Group
+	for i := range volumes {
+		id, first := NewID(), n.first
+		first.Volume += blob.VolumeID(i)
+		n.ids = append(n.ids, id)
+		all.Go(func() error {
+			return c.store.AddClaim(ctx, store.Claim{ID: id, Owner: c.owner, FID: first.String(), Count: n.count,
+				Until: c.clock.Trusted(c.now()).Add(c.lifetime)})
+		})
 	}
-	return n, nil
+	if err := all.Wait(); err != nil {
+		c.cleaner.release(n.ids, 0) // a failed call may still have taken effect
+		return fmt.Errorf("reserve fids: %w", err)
+	}
+	return nil
 }
 
 // settle marks slots as finished: an entry refers to them, or they were abandoned.
@@ -265,11 +305,7 @@ func (c *claims) abandon(slots ...slot) {
 	if len(slots) == 0 {
 		return
 	}
-	uses := make([]store.Use, len(slots))
-	for i, s := range slots {
-		uses[i] = s.use()
-	}
-	c.cleaner.abandon(uses)
+	c.cleaner.abandon(usesOf(slots))
 	c.settle(slots...)
 }
 
@@ -288,6 +324,7 @@ func (c *claims) giveUp(n *claim) {
 func (c *claims) giveUpAll(idleSince time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	maps.DeleteFunc(c.paused, func(at Placement, _ time.Time) bool { return !c.pausedLocked(at) })
 	for _, n := range c.open {
 		if !n.touched.After(idleSince) {
 			c.closeLocked(n)
@@ -314,7 +351,7 @@ func (c *claims) closeLocked(n *claim) {
 
 func (c *claims) releaseLocked(n *claim) {
 	if n.closed && n.pending == 0 {
-		c.cleaner.release(n.id, n.next)
+		c.cleaner.release(n.ids, n.next)
 	}
 }
 

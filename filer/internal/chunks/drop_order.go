@@ -8,6 +8,7 @@ import (
 
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/task/pause"
 )
 
@@ -24,8 +25,9 @@ const (
 type doomed struct {
 	store.Drop
 	id        blob.FileID
-	malformed bool  // the drop has no file id
-	turn      int32 // the number of its run within its volume
+	malformed bool        // the drop has no file id
+	lead      blob.FileID // id, or the first of the stripe's fragments that are in the backlog
+	turn      int32       // the number of its run within its volume
 }
 
 // A backlog is consecutive drops of the store.
@@ -87,13 +89,41 @@ func compareFIDs(a, b blob.FileID) int {
 // sortForDisks orders pending deletions so that each volume is passed once, from its beginning to its end. A deletion reads the header of its
 // blob, and in the order of names each of these reads would be a seek. The volumes take turns.
 func sortForDisks(list []doomed) {
-	slices.SortFunc(list, func(a, b doomed) int { return compareFIDs(a.id, b.id) })
+	findStripes(list)
+	byLead := func(a, b doomed) int {
+		return cmp.Or(compareFIDs(a.lead, b.lead), cmp.Compare(a.id.Volume, b.id.Volume))
+	}
+	slices.SortFunc(list, byLead)
 	first := 0 // of the current volume
 	for i := range list {
-		if list[i].id.Volume != list[first].id.Volume {
+		if list[i].lead.Volume != list[first].lead.Volume {
 			first = i
 		}
-		list[i].turn = int32((i - first) / dropRun)
+		if list[i].turn = int32((i - first) / dropRun); i > 0 && list[i].lead == list[i-1].lead {
+			list[i].turn = list[i-1].turn
+		}
 	}
-	slices.SortFunc(list, func(a, b doomed) int { return cmp.Or(cmp.Compare(a.turn, b.turn), compareFIDs(a.id, b.id)) })
+	slices.SortFunc(list, func(a, b doomed) int { return cmp.Or(cmp.Compare(a.turn, b.turn), byLead(a, b)) })
+}
+
+// findStripes sets the lead of each drop. The masters assign a key only once, so blobs with the same key and cookie are fragments of one stripe.
+func findStripes(list []doomed) {
+	slices.SortFunc(list, func(a, b doomed) int {
+		return cmp.Or(cmp.Compare(a.id.Key, b.id.Key), cmp.Compare(a.id.Volume, b.id.Volume))
+	})
+	for i := range list {
+		d := &list[i]
+		if d.lead = d.id; i > 0 && d.id.Key == list[i-1].id.Key && d.id.Cookie == list[i-1].id.Cookie {
+			d.lead = list[i-1].lead
+		}
+	}
+}
+
+// cutBatch returns the first batch of a sorted list, and the rest. The fragments of a stripe stay together.
+func cutBatch(list []doomed) (batch, rest []doomed) {
+	n := min(dropBatch, len(list))
+	for n < len(list) && n > dropBatch-erasure.MaxShards && list[n].lead == list[n-1].lead {
+		n--
+	}
+	return list[:n], list[n:]
 }

@@ -114,7 +114,7 @@ func (d *dropper) pass(ctx context.Context) (left int, err error) {
 		}
 		after, more, left = b.last, len(b.chunks) >= maxBacklog, left+b.held
 		sortForDisks(b.chunks)
-		for batch := range slices.Chunk(b.chunks, dropBatch) {
+		for batch, rest := cutBatch(b.chunks); len(batch) > 0; batch, rest = cutBatch(rest) {
 			n, err := d.deleteBatch(ctx, batch)
 			if left += n; err != nil {
 				return left, err
@@ -142,58 +142,89 @@ func (d *dropper) notHeld(ctx context.Context, list []store.Drop) ([]store.Drop,
 
 // deleteBatch deletes the chunks of a batch that no read holds, and confirms the deletions to the store. It returns how many drops are left.
 func (d *dropper) deleteBatch(ctx context.Context, list []doomed) (left int, err error) {
-	byFID := make(map[blob.FileID][]store.Drop, len(list))
-	var done []store.Drop
-	all := make([]string, 0, len(list))
-	for _, drop := range list {
-		if drop.malformed {
-			done = append(done, drop.Drop)
-			continue
-		}
-		byFID[drop.id], all = append(byFID[drop.id], drop.Drop), append(all, drop.FID)
-	}
-	held, err := d.owner.beingRead(ctx, all)
+	outcomes, err := d.deleteBlobs(ctx, list)
 	if err != nil {
 		return len(list), err
 	}
+	// Repair brings a deleted fragment back while k columns have its key. So the drops of a stripe stay until most of its fragments are
+	// gone, which leaves fewer than k in any scheme. They do not wait for all, because a dead disk would then keep k+m drops for each stripe.
+	surplus := make(map[blob.FileID]int, len(list)) // of gone fragments over the others, by lead
+	for i, drop := range list {
+		switch {
+		case i > 0 && drop.id == list[i-1].id:
+		case outcomes[drop.id] == present:
+			surplus[drop.lead]--
+		default:
+			surplus[drop.lead]++
+		}
+	}
+	var done []store.Drop
+	for _, drop := range list {
+		if drop.malformed || outcomes[drop.id] == deleted && surplus[drop.lead] > 0 {
+			done = append(done, drop.Drop)
+		}
+	}
+	if len(done) > 0 {
+		if err := d.owner.cfg.Store.Dropped(ctx, done); err != nil {
+			return len(list) - len(done), err
+		}
+		d.deleted.Add(int64(len(done)))
+	}
+	return len(list) - len(done), nil
+}
+
+// outcome is what a pass knows about a blob.
+type outcome uint8
+
+const (
+	present outcome = iota // or not known to be gone
+	absent                 // an interrupted upload may still bring it
+	deleted
+)
+
+// deleteBlobs deletes the blobs whose time has come, and that no read holds.
+func (d *dropper) deleteBlobs(ctx context.Context, list []doomed) (map[blob.FileID]outcome, error) {
+	outcomes, all := make(map[blob.FileID]outcome, len(list)), make([]string, 0, len(list))
+	for _, drop := range list {
+		if !drop.malformed {
+			outcomes[drop.id], all = present, append(all, drop.FID)
+		}
+	}
+	held, err := d.owner.beingRead(ctx, all)
+	if err != nil {
+		return nil, err
+	}
 	for _, fid := range held {
 		id, _ := blob.ParseFileID(fid) // it is one of all
-		left += len(byFID[id])
-		delete(byFID, id)
+		delete(outcomes, id)
 	}
-	ids, fids := make([]blob.FileID, 0, len(byFID)), make([]string, 0, len(byFID))
+	ids, fids := make([]blob.FileID, 0, len(outcomes)), make([]string, 0, len(outcomes))
 	now := time.Now()
-	for _, id := range slices.SortedFunc(maps.Keys(byFID), compareFIDs) {
+	for _, id := range slices.SortedFunc(maps.Keys(outcomes), compareFIDs) {
 		if d.mayAsk(id, now) {
 			ids, fids = append(ids, id), append(fids, id.String())
-		} else {
-			left += len(byFID[id])
+		} else if _, isMissing := d.missing[id]; isMissing {
+			outcomes[id] = absent
 		}
 	}
 	var last error
+	failed := 0
 	for i, r := range d.owner.cfg.Client.DeleteMany(ctx, fids) {
 		isMissing := errors.Is(r.Err, client.ErrNotFound)
 		d.noteResult(ids[i].Volume, r.Err == nil || isMissing)
 		switch {
 		case r.Err == nil, isMissing && d.stayedMissing(ids[i]):
-			done = append(done, byFID[ids[i]]...)
-			continue
-		case !isMissing:
-			d.failed.Add(1)
-			last = r.Err
+			outcomes[ids[i]] = deleted
+		case isMissing:
+			outcomes[ids[i]] = absent
+		default:
+			failed, last = failed+1, r.Err
 		}
-		left += len(byFID[ids[i]])
 	}
-	if len(done) > 0 {
-		if err := d.owner.cfg.Store.Dropped(ctx, done); err != nil {
-			return left, err
-		}
-		d.deleted.Add(int64(len(done)))
+	if d.failed.Add(int64(failed)); last != nil && ctx.Err() == nil {
+		d.owner.cfg.Log.Info("some chunks are deleted later", "left", failed, "error", last)
 	}
-	if last != nil && ctx.Err() == nil {
-		d.owner.cfg.Log.Info("some chunks are deleted later", "left", left, "error", last)
-	}
-	return left, nil
+	return outcomes, nil
 }
 
 const maxMissing = 100_000

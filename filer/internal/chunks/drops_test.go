@@ -56,7 +56,7 @@ func TestChunksAreDeletedInTheirOrder(t *testing.T) {
 	fids := []string{"no file id"}
 	for _, volume := range []blob.VolumeID{2, 1} {
 		for i := range each {
-			fids = append(fids, blob.FileID{Volume: volume, Key: blob.Key(1 + i*300%each), Cookie: 1}.String())
+			fids = append(fids, blob.FileID{Volume: volume, Key: blob.Key(1 + i*300%each), Cookie: blob.Cookie(volume)}.String())
 		}
 	}
 	d, s := withDrops(t, 0, fids...)

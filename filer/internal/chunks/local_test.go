@@ -96,7 +96,7 @@ func TestReadAhead(t *testing.T) {
 					synctest.Wait()
 					return r
 				})
-				if server.open.Load() != 0 || !s.aheads.TryAcquire(maxAheadOfAll) {
+				if server.open.Load() != 0 || !s.aheads.TryAcquire(maxAheadOfAll*chunkWeight) {
 					t.Errorf("%d chunks are still open, or the budget is not whole", server.open.Load())
 				}
 			})

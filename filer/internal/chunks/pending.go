@@ -19,13 +19,7 @@ type Pending struct {
 }
 
 // Uses returns the fids that the change of the store has to mark as used.
-func (in *Pending) Uses() []store.Use {
-	uses := make([]store.Use, len(in.slots))
-	for i, s := range in.slots {
-		uses[i] = s.use()
-	}
-	return uses
-}
+func (in *Pending) Uses() []store.Use { return usesOf(in.slots) }
 
 // Settle takes the outcome of the change that refers to the chunks. After an error the chunks are deleted, unless the change took effect anyway.
 func (in *Pending) Settle(err error) {

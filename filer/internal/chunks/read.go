@@ -57,9 +57,27 @@ func (c *copyBuffers) get(n int64) (b []byte, release func()) {
 
 // piece is the part of a chunk that a read needs.
 type piece struct {
-	chunk  *codec.Chunk
-	offset int64 // within the blob
-	length int64
+	chunk         *codec.Chunk
+	offset        int64 // within the blob
+	length        int64
+	interruptions int // responses that have broken off since the last bytes
+}
+
+// byteRange returns the Range header for a piece, "" for a whole blob.
+func (p *piece) byteRange() string {
+	if p.offset == 0 && p.length == p.chunk.BlobSize() {
+		return ""
+	}
+	return "bytes=" + strconv.FormatInt(p.offset, 10) + "-" + strconv.FormatInt(p.offset+p.length-1, 10)
+}
+
+// accept returns a response if it has the bytes of the piece, and closes it otherwise.
+func (p *piece) accept(d *client.Download) (source, error) {
+	if d.Total >= 0 && d.Total != p.chunk.BlobSize() || d.Size >= 0 && d.Size != p.length || d.Offset != p.offset {
+		_ = d.Close()
+		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", ErrMismatch, p.chunk.FID, d.Total, p.chunk.BlobSize())
+	}
+	return d, nil
 }
 
 // Reader reads a byte range of a file, chunk by chunk. It never ends early without an error.
@@ -73,7 +91,7 @@ type Reader struct {
 	ahead  readAhead
 }
 
-// source yields the bytes of a piece: a *client.Download, or zeros.
+// source yields the bytes of a piece: a *client.Download, a computed fragment, or zeros.
 type source interface {
 	io.ReadCloser
 	Relay(to *net.TCPConn, n int64) (int64, error)
@@ -101,7 +119,7 @@ func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, len
 		r.now, err = r.openFirst()
 	}
 	if err != nil {
-		r.cancel()
+		r.Close()
 		return nil, err
 	}
 	return r, nil
@@ -115,23 +133,17 @@ func (s *Store) openPiece(ctx context.Context, p piece) (source, error) {
 	if p.chunk.IsGap() {
 		return zeros{}, nil
 	}
-	opts := client.DownloadOptions{BytesOnly: true}
-	part := p.offset > 0 || p.length < p.chunk.BlobSize()
-	if part {
-		opts.Range = "bytes=" + strconv.FormatInt(p.offset, 10) + "-" + strconv.FormatInt(p.offset+p.length-1, 10)
+	if p.chunk.IsFragment() {
+		return s.openFragment(ctx, p)
 	}
-	d, err := s.cfg.Client.Download(ctx, p.chunk.FID.String(), opts)
+	d, err := s.cfg.Client.Download(ctx, p.chunk.FID.String(), client.DownloadOptions{BytesOnly: true, Range: p.byteRange()})
 	if err != nil {
 		if errors.Is(err, client.ErrShardsLost) {
 			s.lost.add(p.chunk.FID)
 		}
 		return nil, err
 	}
-	if d.Total >= 0 && d.Total != p.chunk.BlobSize() || d.Size >= 0 && d.Size != p.length || part && d.Offset != p.offset {
-		_ = d.Close()
-		return nil, fmt.Errorf("%w: %s has %d bytes instead of %d", ErrMismatch, p.chunk.FID, d.Total, p.chunk.BlobSize())
-	}
-	return d, nil
+	return p.accept(d)
 }
 
 // Read reads the next bytes.
@@ -165,6 +177,11 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			n, err = take(r.now, p.length)
 			p.offset += n
 			p.length -= n
+			if n > 0 {
+				p.interruptions = 0
+			} else if err != nil {
+				p.interruptions++
+			}
 		}
 		if err != nil && p.length > 0 {
 			r.closeNow()

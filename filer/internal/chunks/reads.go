@@ -46,10 +46,18 @@ func (r *reads) among(fids []string) (held []string) {
 			asked[id] = fid
 		}
 	}
-	r.held(func(c *codec.Chunk) {
-		if fid, ok := asked[c.FID]; ok {
+	hold := func(id blob.FileID) {
+		if fid, ok := asked[id]; ok {
 			held = append(held, fid)
-			delete(asked, c.FID)
+			delete(asked, id)
+		}
+	}
+	r.held(func(c *codec.Chunk) {
+		hold(c.FID)
+		if c.IsFragment() && !c.IsParity() { // a read of one fragment may need all the others
+			for i, l := 0, c.Stripe(); i < l.Shards(); i++ {
+				hold(blob.FileID{Volume: l.Volume(i), Key: c.FID.Key, Cookie: c.FID.Cookie})
+			}
 		}
 	})
 	return held

@@ -30,16 +30,16 @@ func TestChunksOfARunShareAVolume(t *testing.T) {
 	}
 }
 
-func TestVolumesTakeTurnsHoweverManyStripesTheyHave(t *testing.T) {
-	c := &claims{stripes: 4, open: map[Placement]*claim{}}
+func TestVolumesTakeTurnsHoweverManyTracksTheyHave(t *testing.T) {
+	c := &claims{tracks: 4, open: map[Placement]*claim{}}
 	volumes := []blob.VolumeID{0, 0, 0, 1}
-	for stripe, volume := range volumes {
-		at := Placement{large: true, stripe: uint32(stripe)}
+	for track, volume := range volumes {
+		at := Placement{large: true, track: uint32(track)}
 		c.open[at] = &claim{key: at, first: blob.FileID{Volume: volume}}
 	}
 	var runs [2]int
 	for range 20 {
-		runs[volumes[c.nextStripe(Placement{large: true, InlineBytes: 1})]]++
+		runs[volumes[c.nextTrack(Placement{large: true, InlineBytes: 1})]]++
 	}
 	if runs != [2]int{10, 10} {
 		t.Errorf("the volumes get %v runs", runs)

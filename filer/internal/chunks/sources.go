@@ -1,10 +1,14 @@
 package chunks
 
 import (
+	"fmt"
 	"net"
 	"strings"
+	"sync"
+	"time"
 
 	"weed/client"
+	"weed/filer/internal/buffers"
 )
 
 // zeros is the source of a gap's bytes. Its reader knows how many there are.
@@ -50,3 +54,75 @@ func (r recorded) Relay(to *net.TCPConn, n int64) (int64, error) {
 
 // Close implements io.Closer.
 func (recorded) Close() error { return nil }
+
+var errEvicted = fmt.Errorf("%w: a computed fragment has given up its memory", buffers.ErrBusy)
+
+// computed yields a fragment from memory. A slow client loses that memory to a read that waits, and has the fragment computed again.
+type computed struct {
+	pool    *buffers.Pool
+	relayed []byte // Relay must not hold mu while it waits for the client
+
+	mu        sync.Mutex
+	buf, rest []byte // nil when the memory is given back
+	timer     *time.Timer
+}
+
+func newComputed(pool *buffers.Pool, buf, data []byte) *computed {
+	c := &computed{pool: pool, buf: buf, rest: data}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.timer = time.AfterFunc(holdTime, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		if pool.ShortSince(0) {
+			c.releaseLocked()
+		} else if c.buf != nil {
+			c.timer.Reset(holdTime)
+		}
+	})
+	return c
+}
+
+// Read implements io.Reader. Its caller knows how many bytes there are.
+func (c *computed) Read(b []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.buf == nil {
+		return 0, errEvicted
+	}
+	n := copy(b, c.rest)
+	c.rest = c.rest[n:]
+	return n, nil
+}
+
+// Relay implements source.
+func (c *computed) Relay(to *net.TCPConn, n int64) (int64, error) {
+	if c.relayed == nil {
+		c.relayed = make([]byte, 2*narrowBytes)
+	}
+	read, err := c.Read(c.relayed[:min(n, int64(len(c.relayed)))])
+	if err != nil {
+		return 0, err
+	}
+	sent, err := to.Write(c.relayed[:read])
+	if err != nil {
+		err = &client.ReceiverError{Err: err}
+	}
+	return int64(sent), err
+}
+
+// Close implements io.Closer.
+func (c *computed) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.releaseLocked()
+	return nil
+}
+
+func (c *computed) releaseLocked() {
+	if c.buf != nil {
+		c.timer.Stop()
+		c.pool.Put(c.buf)
+		c.buf, c.rest = nil, nil
+	}
+}

@@ -50,7 +50,7 @@ type Store struct {
 
 	md5s, sha256s *lanes.Pool
 	copies        *copyBuffers
-	aheads        *semaphore.Weighted // of maxAheadOfAll
+	aheads        *semaphore.Weighted // see maxAheadOfAll
 	claims        *claims
 	cleaner       *cleaner
 	drops         *dropper
@@ -58,19 +58,28 @@ type Store struct {
 	lost          lostChunks
 	marks         atomic.Pointer[Marks]
 
+	stripes   *stripeMemory
+	stallTime time.Duration // shorter in tests
+	computing *buffers.Pool // for fragments that reads compute, so that these do not wait for uploads
+	late      lateServers
+	suspects  chan suspect
+
 	putBytes, getBytes atomic.Uint64
 }
 
 // New returns a Store. The Store works only while Run is running.
 func New(cfg Config) *Store {
 	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers(),
-		aheads: semaphore.NewWeighted(maxAheadOfAll)}
+		aheads: semaphore.NewWeighted(maxAheadOfAll * chunkWeight), stripes: newStripeMemory(cfg.Buffers), stallTime: stallTime,
+		computing: buffers.New(max(cfg.Buffers.Total()/4, leastComputeBytes)), suspects: make(chan suspect, maxSuspects),
+		late: lateServers{after: lateAfter, tried: map[string]time.Time{}}}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.drops = newDropper(s)
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)
 	s.claims = &claims{client: cfg.Client, store: cfg.Store, owner: NewID(), near: cfg.Near, lifetime: cfg.ClaimTime, cleaner: s.cleaner,
-		stripes: uint32(max(fewestStripes, cfg.Buffers.Total()/stripeBytes)),
-		now:     cfg.Now, clock: cfg.Clock, open: make(map[Placement]*claim), fills: make(map[Placement]*fill)}
+		tracks: uint32(max(fewestTracks, cfg.Buffers.Total()/trackBytes)),
+		now:    cfg.Now, clock: cfg.Clock, open: make(map[Placement]*claim), fills: make(map[Placement]*fill),
+		paused: make(map[Placement]time.Time)}
 	if s.can.Reads != nil {
 		s.can.Reads.ShareReads(s.reads.among)
 	}
@@ -83,7 +92,7 @@ func (s *Store) Capabilities() *capability.Store { return &s.can }
 // Run renews claims and deletes garbage until ctx ends. Then it releases the claims.
 func (s *Store) Run(ctx context.Context) {
 	var group sync.WaitGroup
-	for _, work := range []func(context.Context){s.claims.renew, s.drops.run, s.sweepAll, s.cleanClaims} {
+	for _, work := range []func(context.Context){s.claims.renew, s.drops.run, s.sweepAll, s.cleanClaims, s.reportSuspects} {
 		group.Go(func() { work(s.life) })
 	}
 	s.cleaner.run(ctx)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"golang.org/x/sync/semaphore"
 
 	"weed/client"
 	"weed/filer/codec"
 	"weed/filer/internal/buffers"
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 )
@@ -18,11 +20,20 @@ var serverSilent = outage.Kind{Began: "a volume server can't be reached: chunks 
 // mostFilled is how many full volumes a chunk may meet before they count as failures.
 const mostFilled = 16
 
-// A payload is the bytes of one chunk.
+// A payload is the bytes of one chunk or stripe.
 type payload struct {
 	data      []byte
 	pool      *buffers.Pool // that data is from; nil if data belongs to the caller
 	forfeited bool          // a put that was given up may still read data, so the buffer must not be used again
+
+	// The buffer of a stripe has the capacity for the parity of scheme, and also counts in share.
+	scheme erasure.Scheme
+	share  *semaphore.Weighted
+}
+
+// isStripe reports whether the buffer is made for a stripe, and has enough data.
+func (p *payload) isStripe() bool {
+	return p.share != nil && int64(len(p.data)) >= shortestStripe(p.scheme)
 }
 
 // release gives the buffer back to its pool.
@@ -31,6 +42,9 @@ func (p *payload) release() {
 		p.pool.Forget(p.data)
 	} else {
 		p.pool.Put(p.data)
+	}
+	if p.share != nil {
+		p.share.Release(int64(cap(p.data)))
 	}
 }
 
@@ -49,7 +63,7 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 	if content.pool != nil {
 		b.Forfeit = func() { content.forfeited = true }
 	}
-	at.InlineBytes = 0 // it must not be part of the claim's key
+	at.InlineBytes, at.Stripes = 0, false // they must not be part of the claim's key
 	var avoid blob.VolumeID
 	var last error
 	if err := s.claims.pace.wait(ctx, len(data)); err != nil {

@@ -7,11 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 
 	"weed/filer/codec"
 	"weed/filer/internal/buffers"
 	"weed/internal/cluster/live"
+	"weed/internal/erasure/stripe"
 	"weed/internal/http/upload"
 	"weed/internal/task/lanes"
 )
@@ -130,7 +130,7 @@ func (s *Store) storeOne(ctx context.Context, content *payload, at Placement, mi
 		return []codec.Chunk{{Size: int64(len(data)), Data: string(data)}}, nil, nil
 	}
 	if at.large = len(data) >= largeFromBytes; at.large {
-		at.stripe = s.claims.nextStripe(at)
+		at.track = s.claims.nextTrack(at)
 	}
 	c, taken, err := s.uploadChunk(ctx, content, at, mime)
 	if err != nil {
@@ -139,32 +139,18 @@ func (s *Store) storeOne(ctx context.Context, content *payload, at Placement, mi
 	return []codec.Chunk{c}, []slot{taken}, nil
 }
 
-// pipeline uploads the chunks of one large content concurrently.
-type pipeline struct {
-	owner  *Store
-	at     Placement
-	cancel context.CancelFunc
-	group  sync.WaitGroup
-	sums   digests
-
-	// Guarded by the chunker's lock.
-	runLeft  int           // bytes that still go to the stripe in at
-	inFlight int           // chunks that were sent, and whose signal on landed was not taken yet
-	landed   chan struct{} // gets a signal for each chunk whose buffer is free again
-
-	mu     sync.Mutex
-	chunks []codec.Chunk
-	slots  []slot
-	err    error // the first failure
-}
-
 // writeLarge uploads the bytes in the window, and then the rest of the body.
 func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashes hashing, at Placement, chunkBytes int64, mime string) (Pending, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	v := &pipeline{owner: s, at: at, cancel: cancel, landed: make(chan struct{}, uploadsAtOnce), sums: s.digestsFor(hashes)}
+	v := &pipeline{owner: s, at: at, chunkBytes: chunkBytes, cancel: cancel, landed: make(chan struct{}, uploadsAtOnce), sums: s.digestsFor(hashes)}
 	v.at.large = true
-	c := &chunker{pipeline: v, buffers: s.cfg.Buffers, chunkBytes: chunkBytes, want: chunkBytes, declared: declared, fillTime: s.cfg.FillTime}
+	defer v.close()
+	largest := chunkBytes
+	if at.Stripes {
+		largest = max(chunkBytes, stripe.MaxBytes)
+	}
+	c := &chunker{pipeline: v, buffers: s.cfg.Buffers, largest: largest, want: largest, declared: declared, fillTime: s.cfg.FillTime}
 	err := c.write(ctx, w.data)
 	for err == nil && !w.ended {
 		if err = w.fill(); err == nil {
@@ -174,11 +160,10 @@ func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashe
 	switch last := c.finish(); {
 	case last == nil:
 	case err != nil:
-		s.cfg.Buffers.Put(last)
-	case int64(len(last)) == c.size:
-		only := &payload{data: last, pool: s.cfg.Buffers}
-		defer only.release()
-		return s.writeOne(ctx, only, hashes, at, mime)
+		last.release()
+	case int64(len(last.data)) == c.size && c.size <= chunkBytes && !last.isStripe():
+		defer last.release()
+		return s.writeOne(ctx, last, hashes, at, mime)
 	default:
 		v.send(ctx, last)
 	}
@@ -189,74 +174,16 @@ func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashe
 	if v.err != nil && (err == nil || ctx.Err() != nil && !errors.Is(err, ErrSource)) {
 		err = v.err
 	}
+	in := Pending{Size: c.size}
+	for _, done := range v.stored {
+		in.Chunks, in.slots = append(in.Chunks, done.chunks...), append(in.slots, done.slots...)
+	}
 	if err != nil {
-		s.claims.abandon(used(v.slots)...)
+		s.claims.abandon(in.slots...)
 		return Pending{}, err
 	}
-	return Pending{Chunks: v.chunks, slots: v.slots, Size: c.size, MD5: v.sums.sumMD5()}, nil
-}
-
-// nextBuffer waits until another chunk may be in flight, and returns a buffer of at most want bytes for it. All other chunk buffers of
-// this request are in flight, and are freed without its help.
-func (v *pipeline) nextBuffer(ctx context.Context, want int64) ([]byte, error) {
-	buffers := v.owner.cfg.Buffers
-	// When memory is short, reading ahead would leave only small buffers for this upload and others. Each buffer becomes a chunk, which costs
-	// a sync now and a lookup on every read.
-	for len(v.landed) > 0 || v.inFlight == uploadsAtOnce ||
-		v.inFlight > 0 && (buffers.Crowded(int64(v.inFlight)*want) || buffers.Fair(want) < want) {
-		select {
-		case <-v.landed:
-			v.inFlight--
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		}
-	}
-	if ctx.Err() != nil {
-		return nil, ctx.Err()
-	}
-	return buffers.Share(ctx, want)
-}
-
-// send uploads a chunk in the background, and gives its buffer back.
-func (v *pipeline) send(ctx context.Context, buf []byte) {
-	v.inFlight++
-	if v.runLeft <= 0 {
-		v.at.stripe, v.runLeft = v.owner.claims.nextStripe(v.at), runBytes
-	}
-	v.runLeft -= len(buf)
-	at := v.at
-	hashed := v.owner.hash(v.sums, buf)
-	i := len(v.chunks)
-	v.mu.Lock()
-	v.chunks, v.slots = append(v.chunks, codec.Chunk{}), append(v.slots, slot{})
-	v.mu.Unlock()
-	v.group.Go(func() {
-		content := &payload{data: buf, pool: v.owner.cfg.Buffers}
-		defer func() {
-			hashed()
-			content.release()
-			v.landed <- struct{}{}
-		}()
-		c, s, err := v.owner.uploadChunk(ctx, content, at, "")
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		v.chunks[i], v.slots[i] = c, s
-		if err != nil && v.err == nil {
-			v.err = err
-			v.cancel()
-		}
-	})
-}
-
-// used drops the slots that were never filled.
-func used(slots []slot) []slot {
-	var list []slot
-	for _, s := range slots {
-		if s.claim != nil {
-			list = append(list, s)
-		}
-	}
-	return list
+	in.MD5 = v.sums.sumMD5()
+	return in, nil
 }
 
 // heldBody is a content that is in memory as a whole, and no larger than a chunk.

@@ -1,0 +1,196 @@
+package chunks
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/erasure"
+	"weed/internal/erasure/stripe"
+	"weed/internal/wire"
+)
+
+const (
+	// leastComputeBytes is the smallest budget for computed fragments. It has space for the longest fragment.
+	leastComputeBytes = 12 << 20
+	// computeClassBytes is the step between the sizes of their buffers.
+	computeClassBytes = 512 << 10
+)
+
+// compute returns a piece of a fragment that its column has failed to give. Only that fragment is kept in memory. The read gets the rest of
+// the stripe from the page caches of its servers. Errors: stripe.ErrTooFew, and client.ErrNotFound for a stripe that is gone.
+func (s *Store) compute(ctx context.Context, p piece, set *wire.SetLocation, failure error) (source, error) {
+	l, position := p.chunk.Stripe(), int(p.chunk.Fragment.Position)
+	buf, err := s.computing.Get(ctx, (l.StreamBytes()/computeClassBytes+1)*computeClassBytes)
+	if err != nil {
+		return nil, err
+	}
+	from := &siblings{owner: s, set: set, layout: l, fid: p.chunk.FID, failures: make([]error, l.Shards())}
+	from.failures[position] = failure
+	for {
+		data, err := from.compute(ctx, position, buf)
+		if bad, ok := errors.AsType[*stripe.SiblingError](err); ok && ctx.Err() == nil {
+			from.failures[bad.Position] = bad.Err
+			continue
+		}
+		if err != nil {
+			s.computing.Put(buf)
+			return nil, cmp.Or(ctx.Err(), err)
+		}
+		from.report()
+		return newComputed(s.computing, buf, data[p.offset:p.offset+p.length]), nil
+	}
+}
+
+// siblings is the fragments of one stripe, as sources for another.
+type siblings struct {
+	owner    *Store
+	set      *wire.SetLocation
+	layout   stripe.Layout
+	fid      blob.FileID // of any fragment
+	failures []error     // by position
+}
+
+type siblingResponse struct {
+	position int
+	body     *client.Download
+	header   string
+	err      error
+}
+
+func (b *siblings) at(position int) blob.FileID {
+	return blob.FileID{Volume: b.layout.Volume(position), Key: b.fid.Key, Cookie: b.fid.Cookie}
+}
+
+// compute makes one attempt, with the first k siblings that respond.
+func (b *siblings) compute(ctx context.Context, position int, buf []byte) ([]byte, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	open := b.open(ctx)
+	readers := make([]io.Reader, b.layout.Shards())
+	var header *stripe.Header
+	for _, r := range open {
+		defer r.body.Close() //nolint:errcheck // it returns nil
+		readers[r.position] = r.body
+		if h, err := stripe.ParseHeader(r.header, b.fid.Key); err == nil && h.Layout == b.layout {
+			header = &h
+		}
+	}
+	switch {
+	case len(open) < b.layout.Data:
+		return nil, b.verdict()
+	case header == nil:
+		return nil, fmt.Errorf("%w: no sibling of %s has the header of its stripe", ErrMismatch, b.fid)
+	}
+	data, err := header.Stream(readers, position, buf)
+	if _, ofSibling := errors.AsType[*stripe.SiblingError](err); err != nil && !ofSibling {
+		err = fmt.Errorf("%w: %w", ErrMismatch, err)
+	}
+	return data, err
+}
+
+// open returns the responses of k siblings, or of all that respond. It asks a further sibling for each that fails, and all when one is late.
+func (b *siblings) open(ctx context.Context) (open []siblingResponse) {
+	untried, responses, inFlight := b.candidates(), make(chan siblingResponse), 0
+	late := time.NewTimer(b.owner.late.after / 2)
+	defer late.Stop()
+	for wanted := b.layout.Data; len(open) < b.layout.Data && inFlight+len(untried) > 0; {
+		for ; len(open)+inFlight < wanted && len(untried) > 0; untried = untried[1:] {
+			inFlight++
+			go b.request(ctx, untried[0], responses)
+		}
+		select {
+		case r := <-responses:
+			inFlight--
+			if b.failures[r.position] = r.err; r.err == nil {
+				open = append(open, r)
+			}
+		case <-late.C:
+			wanted = b.layout.Shards()
+		case <-ctx.Done():
+			return open
+		}
+	}
+	return open
+}
+
+// candidates returns the positions that have not failed. Data comes before parity, because the read needs the data anyway.
+func (b *siblings) candidates() []int {
+	var prompt, late []int
+	for i, failure := range b.failures {
+		switch {
+		case failure != nil:
+		case b.owner.late.has(b.set.Columns[i].URL):
+			late = append(late, i)
+		default:
+			prompt = append(prompt, i)
+		}
+	}
+	return append(prompt, late...)
+}
+
+func (b *siblings) request(ctx context.Context, position int, responses chan<- siblingResponse) {
+	r := siblingResponse{position: position}
+	r.body, r.header, r.err = b.owner.cfg.Client.Columns().Open(ctx, b.set, b.at(position), client.FragmentOptions{})
+	select {
+	case responses <- r:
+	case <-ctx.Done():
+		if r.err == nil {
+			_ = r.body.Close()
+		}
+	}
+}
+
+// verdict returns the error for too few siblings. It wraps none of their errors: one 404 must not make an outage look like a deletion.
+func (b *siblings) verdict() error {
+	absent := 0
+	var other error
+	for _, err := range b.failures {
+		if errors.Is(err, client.ErrNotFound) {
+			absent++
+		} else if err != nil {
+			other = err
+		}
+	}
+	if absent > b.layout.Parity {
+		return fmt.Errorf("download %s: %w in %d columns of %s", b.fid, client.ErrNotFound, absent, b.layout.Scheme)
+	}
+	return fmt.Errorf("%w for %s: %v", stripe.ErrTooFew, b.fid, other)
+}
+
+// report queues the repair of the fragments that are missing or wrong. Servers that are away are the masters' concern.
+func (b *siblings) report() {
+	for i, err := range b.failures {
+		if errors.Is(err, client.ErrNotFound) || errors.Is(err, ErrMismatch) || errors.Is(err, erasure.ErrDamaged) {
+			select {
+			case b.owner.suspects <- suspect{b.set, b.at(i)}:
+			default: // the scrub finds it
+			}
+		}
+	}
+}
+
+// maxSuspects bounds the reports that wait to be sent.
+const maxSuspects = 1024
+
+type suspect struct {
+	set *wire.SetLocation
+	fid blob.FileID
+}
+
+// reportSuspects asks the columns to repair what reads have missed, until ctx ends.
+func (s *Store) reportSuspects(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case f := <-s.suspects:
+			_ = s.cfg.Client.Columns().Suspect(ctx, f.set, f.fid) // the next read reports it again
+		}
+	}
+}

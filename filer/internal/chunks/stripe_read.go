@@ -1,0 +1,90 @@
+package chunks
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
+	"weed/internal/task/pause"
+	"weed/internal/wire"
+)
+
+// lostWait is the pause before the second look at a stripe with too few fragments. A column that has just moved or returned is found by then.
+const lostWait = time.Second
+
+// openFragment opens a piece of a fragment. If its column fails, is late, or lacks the key, the fragment is computed from its siblings.
+func (s *Store) openFragment(ctx context.Context, p piece) (source, error) {
+	set, err := setOf(ctx, p, s.cfg.Client.Columns().Locate)
+	if err != nil {
+		return nil, err
+	}
+	opened, err := s.openOrCompute(ctx, p, set)
+	if errors.Is(err, stripe.ErrTooFew) && pause.For(ctx, lostWait) {
+		if later, lookupErr := setOf(ctx, p, s.cfg.Client.Columns().Relocate); lookupErr == nil {
+			set = later
+		}
+		opened, err = s.openOrCompute(ctx, p, set)
+	}
+	if errors.Is(err, stripe.ErrTooFew) {
+		s.lost.add(p.chunk.FID)
+		err = fmt.Errorf("%w: %w: %w", client.ErrUnavailable, client.ErrShardsLost, err)
+	}
+	return opened, err
+}
+
+// setOf returns where the columns of a fragment's stripe are.
+func setOf(ctx context.Context, p piece, locate func(context.Context, blob.VolumeID) (*wire.SetLocation, error)) (*wire.SetLocation, error) {
+	l := p.chunk.Stripe()
+	set, err := locate(ctx, l.First)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("look up volume %d: %w", l.First, err)
+	case set == nil || set.First != uint32(l.First) || set.Data != l.Data || set.Parity != l.Parity:
+		return nil, fmt.Errorf("%w: the masters know no set of %s from volume %d", client.ErrUnavailable, l.Scheme, l.First)
+	}
+	return set, nil
+}
+
+func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocation) (source, error) {
+	direct, failure := s.openUnlessLate(ctx, p, set)
+	if failure == nil || ctx.Err() != nil {
+		return direct, failure
+	}
+	computed, err := s.compute(ctx, p, set, failure)
+	if err != nil && errors.Is(failure, client.ErrLate) { // the column may only be slow, and is the last way
+		if direct, failure = s.openInColumn(ctx, p, set, 0); failure == nil {
+			return direct, nil
+		}
+	}
+	return computed, err
+}
+
+// openUnlessLate reads a piece from its column, or fails with client.ErrLate.
+func (s *Store) openUnlessLate(ctx context.Context, p piece, set *wire.SetLocation) (source, error) {
+	host := set.Columns[p.chunk.Fragment.Position].URL
+	timeout, avoided := s.late.patience(set, host)
+	if avoided || p.interruptions >= mostInterruptions {
+		return nil, fmt.Errorf("%w: %s is %w", client.ErrUnavailable, host, client.ErrLate)
+	}
+	began := time.Now()
+	d, err := s.openInColumn(ctx, p, set, timeout)
+	if err == nil || errors.Is(err, client.ErrLate) {
+		s.late.note(host, err != nil || time.Since(began) > s.late.after)
+	}
+	return d, err
+}
+
+// mostInterruptions is how many responses for a piece may break off before its column is avoided. A client that pauses also causes them.
+const mostInterruptions = 2
+
+func (s *Store) openInColumn(ctx context.Context, p piece, set *wire.SetLocation, timeout time.Duration) (source, error) {
+	d, _, err := s.cfg.Client.Columns().Open(ctx, set, p.chunk.FID, client.FragmentOptions{Range: p.byteRange(), Timeout: timeout})
+	if err != nil {
+		return nil, err
+	}
+	return p.accept(d)
+}
