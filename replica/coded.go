@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"weed/internal/erasure/stripe"
 	"weed/replication"
 	"weed/storage"
 )
@@ -39,5 +40,8 @@ func (v *Volume) GiveUp(n *storage.LiveNeedle) error {
 	defer op.release()
 	v.PrepareDelete(&op.Change, n.Key, storage.LostCookie)
 	op.GiveUp(n.Offset)
+	if v.ColumnState() != nil {
+		op.fragment = stripe.Delete
+	}
 	return v.do(op)
 }

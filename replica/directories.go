@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
 	"weed/replica/link"
 	"weed/replication"
 	"weed/storage"
@@ -169,7 +170,8 @@ func CompareCopies(a, b *storage.Volume) int {
 	if a.Collection() != b.Collection() || a.TTL() != b.TTL() {
 		return 0
 	}
-	return cmp.Or(cmp.Compare(wholeIn(a), wholeIn(b)), cmp.Compare(a.LogLength(), b.LogLength()))
+	return cmp.Or(cmp.Compare(stripe.Describe(a.ColumnState()).Epoch, stripe.Describe(b.ColumnState()).Epoch),
+		cmp.Compare(wholeIn(a), wholeIn(b)), cmp.Compare(a.LogLength(), b.LogLength()))
 }
 
 // Supersedes reports whether the served copy of a volume is known to have everything that an older copy of its group has.

@@ -22,6 +22,9 @@ func (v *Volume) Leads() bool {
 // Extend is storage.Store.Extend, for a volume that Leads. To its group that is a primary which restarts with writes that were not
 // acknowledged: they count once it Leads again.
 func (s *Set) Extend(id blob.VolumeID, a *storage.Additions) error {
+	if err := a.Volume().CheckOrdinary(); err != nil {
+		return err
+	}
 	_, err := s.reopen(id, func(v *Volume) bool { return v.Volume == a.Volume() }, func(blob.VolumeID) (*storage.Volume, error) {
 		text := a.Volume().Kept() // for good, since its writer has ended
 		kept, err := decodeKept(text)

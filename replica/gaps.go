@@ -14,6 +14,9 @@ import (
 // AcceptGaps gives the only copy of a volume new files, in which its gaps are lost blobs: see storage.Move.AcceptGaps. The volume has
 // another writer afterwards. Only an operator may ask for it.
 func (s *Set) AcceptGaps(ctx context.Context, v *Volume) (err error) {
+	if err := v.CheckOrdinary(); err != nil { // a rebuild computes what the gaps held
+		return err
+	}
 	if err := v.checkAlone(); err != nil {
 		return err
 	}

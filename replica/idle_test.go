@@ -15,13 +15,13 @@ import (
 	"weed/storage"
 )
 
-// wire hands frames to another node at once. There are no appends with bytes.
-type wire struct {
+// cable hands frames to another node at once. There are no appends with bytes.
+type cable struct {
 	from replication.Server
 	to   *Set
 }
 
-func (w *wire) Send(_ replication.Server, frames ...link.Frame) {
+func (w *cable) Send(_ replication.Server, frames ...link.Frame) {
 	for _, f := range frames {
 		w.to.Receive(w.from, f)
 	}
@@ -40,7 +40,7 @@ func BenchmarkIdleVolumes(b *testing.B) {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
 			names := []replication.Server{"a", "b"}
 			sets := make([]*Set, 2)
-			wires := []*wire{{from: "a"}, {from: "b"}}
+			wires := []*cable{{from: "a"}, {from: "b"}}
 			began := time.Now()
 			for i, name := range names {
 				store, err := storage.OpenStore(vfs.NewMem(), []storage.Directory{{Path: "/d", MaxVolumes: n}}, storage.Config{})

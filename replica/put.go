@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
 	"weed/replication"
 	"weed/storage"
 )
@@ -253,7 +254,9 @@ type Decider interface {
 // operation is a put or a delete whose caller waits.
 type operation struct {
 	storage.Change
-	durable bool // it is synced, whatever the policy
+	fragment stripe.Operation // 0 unless it is meant for a column
+	repairs  *Repairs         // that it belongs to
+	durable  bool             // it is synced, whatever the policy
 	// short is a put that is committed with less than its answer would promise.
 	short bool
 	age   int // in calls of expire
@@ -271,6 +274,7 @@ func (op *operation) answer(err error) {
 
 func (op *operation) release() {
 	op.Clear()
+	op.fragment, op.repairs = 0, nil
 	op.durable, op.short, op.age, op.err = false, false, 0, nil
 	operations.Put(op)
 }
@@ -294,6 +298,9 @@ func (v *Volume) changesOf(batch []*operation) []*storage.Change {
 	clear(v.changes)
 	v.changes = v.changes[:0]
 	for _, op := range batch {
+		if op.fragment != 0 {
+			v.judgeFragment(op)
+		}
 		v.changes = append(v.changes, &op.Change)
 	}
 	return v.changes

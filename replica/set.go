@@ -147,7 +147,7 @@ func (s *Set) Rejoin() error {
 }
 
 func (s *Set) rejoin(v *Volume) error {
-	if v.Kept() == nil && v.Placement().Copies() == 1 {
+	if v.Kept() == nil && v.Placement().Copies() == 1 || v.ColumnState() != nil {
 		return nil
 	}
 	_, err := s.join(v, nil)
@@ -457,6 +457,9 @@ func (s *Set) Join(v *Volume, first *replication.Config) (*Member, error) {
 }
 
 func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
+	if err := v.CheckOrdinary(); err != nil {
+		return nil, err
+	}
 	if m := v.Member(); m != nil && m.phase.Load() != retired {
 		return m, nil
 	}

@@ -39,6 +39,7 @@ type Volume struct {
 	mu       sync.Mutex // guards what follows
 	waiting  []*operation
 	tasks    []func()
+	repairs  []*Repairs
 	turns    turns
 	held     int // length of queue when nobody takes turns
 	closed   bool

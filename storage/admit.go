@@ -9,7 +9,14 @@ import (
 // admit says whether a change may be appended at offset end of the file. For a delete it lays out the tombstone.
 func (l *Log) admit(c *Change, end int64, noPuts error) error {
 	c.Mate = false
-	if err := l.v.denies(c.Delete); err != nil {
+	againstDisk := (*Log).admitAgainstDisk
+	if l.v.ColumnState() != nil {
+		if err := l.admitToColumn(c); err != nil {
+			return err
+		}
+		againstDisk = (*Log).admitFragment
+	}
+	if err := l.v.denies(c.Delete || c.isRepair); err != nil {
 		return err
 	}
 	if noPuts != nil && !c.Delete {
@@ -27,10 +34,10 @@ func (l *Log) admit(c *Change, end int64, noPuts error) error {
 			c.Size = before.contentSize()
 			c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, before.Needle.Checksum)
 		}
-	} else if err := l.admitAgainstDisk(c); err != nil {
+	} else if err := againstDisk(l, c); err != nil {
 		return err
 	}
-	if end+c.rec.Length > MaxVolumeSizeBytes || !c.Delete && l.v.readOnly.overflows(end) {
+	if end+c.rec.Length > MaxVolumeSizeBytes || !c.Delete && !c.isRepair && l.v.readOnly.overflows(end) {
 		return fmt.Errorf("volume %d: %w", l.v.id, ErrFull)
 	}
 	return nil

@@ -17,6 +17,9 @@ type Change struct {
 	// Mate says that Err follows from another change of the same batch. If that one is taken back, it is no reason any more.
 	Mate bool
 
+	forColumn, isRepair bool // see ForColumn
+	refusal             error
+
 	lostAt int64 // see GiveUp
 	rec    record.Encoded
 	entry  idxfile.Entry

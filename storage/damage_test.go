@@ -446,7 +446,7 @@ func TestLostEnd(t *testing.T) {
 func TestSideFiles(t *testing.T) {
 	killed, clean, live := standardVolume(t)
 	length := int64(len(clean.dat))
-	newer, err := json.Marshal(meta{Version: metaVersionMarked + 1})
+	newer, err := json.Marshal(meta{Version: metaVersionColumn + 1})
 	if err != nil {
 		t.Fatal(err)
 	}

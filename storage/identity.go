@@ -19,6 +19,13 @@ const identityName = ".weed.id"
 // The third version marks a disk of `weed server -disks`. It may lack the name, and may name a former server.
 const identityVersion, identityVersionShards, identityVersionDisk = 1, 2, 3
 
+// The fourth and the fifth version are the second and the third, for a directory that has had a column.
+const identityVersionColumns, identityVersionDiskColumns = 4, 5
+
+func (f identityFile) isDisk() bool {
+	return f.Version == identityVersionDisk || f.Version == identityVersionDiskColumns
+}
+
 // ErrNewer says that a newer program wrote a file.
 var ErrNewer = errors.New("was written by a newer version of this program: use that")
 
@@ -107,6 +114,22 @@ func (d *directory) holdShards(disk vfs.FS, own Identity) error {
 	return record.DiskError(saveIdentity(disk, d.Path, own.file(identityVersionShards)))
 }
 
+// holdColumns has releases up to 0.6.0 refuse a directory, for good. It comes before the first column is written there.
+func (d *directory) holdColumns(disk vfs.FS) error {
+	d.keeping.Lock()
+	defer d.keeping.Unlock()
+	var f identityFile
+	switch ok, err := readJSON(disk, path.Join(d.Path, identityName), &f); {
+	case !ok || f.Version >= identityVersionColumns: // without an identity, the version of `.meta` still protects each column
+		return record.IgnoreCorrupt(err)
+	case f.isDisk():
+		f.Version = identityVersionDiskColumns
+	default:
+		f.Version = identityVersionColumns
+	}
+	return record.DiskError(saveIdentity(disk, d.Path, f))
+}
+
 // identityVersionIn returns the version that a directory has, or would get.
 func identityVersionIn(disk vfs.FS, dir string) int {
 	var f identityFile
@@ -135,10 +158,13 @@ func (s *Store) writeIdentity(d *directory, own Identity) {
 
 // identityVersion returns the version with which a store writes the identity of a directory.
 func (c Config) identityVersion(disk vfs.FS, dir string) int {
-	if c.Disk {
-		return identityVersionDisk
+	switch version := identityVersionIn(disk, dir); {
+	case !c.Disk:
+		return version
+	case version >= identityVersionColumns:
+		return identityVersionDiskColumns
 	}
-	return identityVersionIn(disk, dir)
+	return identityVersionDisk
 }
 
 // readIdentity returns what the file of a directory says. One that is missing or damaged says nothing.
@@ -165,10 +191,10 @@ func IdentityOf(fsys vfs.FS, dir string) (own Identity, isDisk bool, err error) 
 	switch ok, err := readJSON(fsys, name, &f); {
 	case !ok:
 		return Identity{}, false, err
-	case f.Version > identityVersionDisk:
+	case f.Version > identityVersionDiskColumns:
 		return Identity{}, false, fmt.Errorf("%s %w", name, ErrNewer)
-	case f.Version < identityVersion || f.ID == "" || f.Name == "" && f.Version != identityVersionDisk:
+	case f.Version < identityVersion || f.ID == "" || f.Name == "" && !f.isDisk():
 		return Identity{}, false, &CorruptError{Path: name, Offset: 0, Reason: "no identity of this version"}
 	}
-	return Identity{f.ID, f.Name, f.Former}, f.Version == identityVersionDisk, nil
+	return Identity{f.ID, f.Name, f.Former}, f.isDisk(), nil
 }

@@ -90,7 +90,7 @@ func TestStrangeIdentities(t *testing.T) {
 		"golden":  {`{"version":1,"id":"SOMEID","name":"old:1"}` + "\n", false, nil},
 		"damaged": {`{"version":1,"id":`, true, nil},
 		"empty":   {`{"version":1}`, true, nil},
-		"newer":   {`{"version":4,"id":"SOMEID","name":"old:1"}`, false, ErrNewer},
+		"newer":   {`{"version":6,"id":"SOMEID","name":"old:1"}`, false, ErrNewer},
 	} {
 		t.Run(name, func(t *testing.T) {
 			disk := vfs.NewMem()

@@ -44,6 +44,9 @@ func (s *Store) Import(id blob.VolumeID, collection string, bytes uint64, write 
 		return nil, err
 	}
 	v, err = f.Open(s.cfg)
+	if err == nil && v.ColumnState() != nil {
+		_ = s.dirs[dir].holdColumns(fsys) // after a failure, the version of `.meta` still protects the column
+	}
 	arrive() // under the lock of the id
 	return v, err
 }

@@ -24,7 +24,7 @@ func MarkDisk(fsys vfs.FS, dir string, own Identity) error {
 		err = fsys.SyncDir(dir)
 	}
 	if err == nil {
-		err = saveIdentity(fsys, dir, own.file(identityVersionDisk))
+		err = saveIdentity(fsys, dir, own.file(Config{Disk: true}.identityVersion(fsys, dir)))
 	}
 	if err != nil {
 		return fmt.Errorf("mark the directory %s as a disk: %w", dir, record.DiskError(err))

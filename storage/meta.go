@@ -7,18 +7,20 @@ import (
 	"os"
 
 	"weed/internal/disk/vfs"
+	"weed/internal/erasure"
 	"weed/storage/record"
 )
 
 // The layouts of `.meta`: the second is written while a compaction has been decided and may be unfinished, the third
-// when there is an origin, the fourth while the log is hollow, the fifth while it has marks of lost records, so that no older program
-// takes the files for what they are not.
+// when there is an origin, the fourth while the log is hollow, the fifth while it has marks of lost records, the sixth for a column,
+// so that no older program takes the files for what they are not.
 const (
 	metaVersion          = 1
 	metaVersionCompacted = 2
 	metaVersionOrigin    = 3
 	metaVersionHollow    = 4
 	metaVersionMarked    = 5
+	metaVersionColumn    = 6
 )
 
 // maxMetaBytes bounds what is read of a `.meta` or `.vif` file.
@@ -64,6 +66,8 @@ type meta struct {
 	Marked int64 `json:"marked,omitempty"`
 	// Superblock is a spare of the first bytes of a plain log. Without it, one bad sector there would cost all blobs.
 	Superblock []byte `json:"superblock,omitempty"`
+	// Column is nil for an ordinary volume.
+	Column *erasure.ColumnState `json:"column,omitempty"`
 }
 
 type cleanMark struct {
@@ -78,8 +82,8 @@ func readMeta(fsys vfs.FS, name string) (*meta, error) {
 	if err != nil || !ok {
 		return nil, err
 	}
-	if m.Version < metaVersion || m.Version > metaVersionMarked {
-		return nil, fmt.Errorf("%s has version %d, this program reads %d: use a newer one", name, m.Version, metaVersionMarked)
+	if m.Version < metaVersion || m.Version > metaVersionColumn {
+		return nil, fmt.Errorf("%s has version %d, this program reads %d: use a newer one", name, m.Version, metaVersionColumn)
 	}
 	return &m, nil
 }
@@ -99,6 +103,9 @@ func (m *meta) write(fsys vfs.FS, name string) error {
 	}
 	if m.Marked > 0 {
 		m.Version = metaVersionMarked
+	}
+	if m.Column != nil {
+		m.Version = metaVersionColumn
 	}
 	text, err := json.Marshal(m)
 	if err != nil {
@@ -122,6 +129,7 @@ func (v *Volume) changeMeta(change func(*meta) bool) error {
 		return record.DiskError(err)
 	}
 	v.meta = m
+	v.column.Store(m.Column)
 	v.marked.Store(m.Marked > 0)
 	return nil
 }

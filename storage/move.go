@@ -65,6 +65,11 @@ func (s *Store) BeginMove(v *Volume, dir int, own Identity) (*Move, error) {
 			return nil, err
 		}
 	}
+	if v.ColumnState() != nil {
+		if err := d.holdColumns(disk); err != nil {
+			return nil, err
+		}
+	}
 	return m, m.to.Partial().Remove()
 }
 

@@ -204,7 +204,10 @@ func (r *recovery) readMeta(datLength int64) error {
 	if err = r.damagedIfCorrupt(err); err != nil {
 		return err
 	}
-	if m != nil && v.compactedByOthers(m, datLength) {
+	if m, err = r.findColumn(m); err != nil {
+		return err
+	}
+	if m != nil && m.Column == nil && v.compactedByOthers(m, datLength) {
 		v.cfg.Logger.Info("another program has compacted the volume", "volume", v.id, "revision", v.superblock.Revision)
 		m = &meta{Foreign: true, ReadOnly: m.ReadOnly}
 		_ = v.files().remove(".crc", ".sum") // if they stay, they are found to be another file's

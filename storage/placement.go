@@ -23,6 +23,9 @@ func (l *Log) SetPlacement(p blob.Placement) error {
 	if p == v.Placement() {
 		return nil
 	}
+	if err := v.CheckOrdinary(); err != nil {
+		return err
+	}
 	if err := v.Unwritable(); err != nil {
 		return err
 	}

@@ -47,9 +47,10 @@ func (v *Volume) salvageFrom(c *content, dat vfs.File, gaps []gap, p []byte, at 
 		return nil, v.closedError(err)
 	}
 	from, end := max(at, v.superblock.Length(), shardedEnd(c.dat)), at+int64(len(p))
-	if at < SuperblockSize {
-		s.replace(v.superblockOf(c).AppendBinary(nil), 0)
-		s.account(0, SuperblockSize)
+	if at < v.superblock.Length() {
+		head := headOf(v.superblockOf(c), v.ColumnState())
+		s.replace(head, 0)
+		s.account(0, int64(len(head)))
 	}
 	// The holes of a hollow log are no damage. A compaction is about to replace that log.
 	if from < end && v.superblock.Version != Version1 && v.HollowBelow() == 0 {

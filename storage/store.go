@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/erasure"
 	"weed/internal/task/idlock"
 )
 
@@ -181,15 +182,15 @@ func (s *Store) Create(id blob.VolumeID, collection string, placement blob.Place
 // CreateCopy is Create for a volume that is to get the log of another copy, which was compacted so often and has so many
 // bytes.
 func (s *Store) CreateCopy(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
-	return s.create(id, collection, Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}, bytes, false)
+	return s.create(id, collection, Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}, nil, bytes, false)
 }
 
 // CreateInReserve is CreateCopy for a repair, which may use the space that a disk keeps for compactions.
 func (s *Store) CreateInReserve(id blob.VolumeID, collection string, placement blob.Placement, ttl blob.TTL, revision uint16, bytes uint64) (*Volume, error) {
-	return s.create(id, collection, Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}, bytes, true)
+	return s.create(id, collection, Superblock{Version: CurrentVersion, Placement: placement, TTL: ttl, Revision: revision}, nil, bytes, true)
 }
 
-func (s *Store) create(id blob.VolumeID, collection string, super Superblock, bytes uint64, inReserve bool) (*Volume, error) {
+func (s *Store) create(id blob.VolumeID, collection string, super Superblock, column *erasure.ColumnState, bytes uint64, inReserve bool) (*Volume, error) {
 	if err := blob.CheckCollection(collection); err != nil {
 		return nil, err
 	}
@@ -215,7 +216,13 @@ func (s *Store) create(id blob.VolumeID, collection string, super Superblock, by
 		if err != nil {
 			return nil, cmp.Or(failed, err)
 		}
-		v, err := Files{fsys, s.dirs[i].Path, collection, id}.create(super.AppendBinary(nil), meta{}, s.cfg)
+		var v *Volume
+		if column != nil {
+			err = s.dirs[i].holdColumns(fsys)
+		}
+		if err == nil {
+			v, err = Files{fsys, s.dirs[i].Path, collection, id}.create(headOf(super, column), meta{Column: column}, s.cfg)
+		}
 		s.arrive(v, i)
 		if err == nil || errors.Is(err, ErrVolumeExists) {
 			return v, err

@@ -72,11 +72,11 @@ func (s *Successor) create() (err error) {
 	v.successorMu.Lock()
 	defer v.successorMu.Unlock()
 	v.successor.Store(s)
-	head := make([]byte, s.end) // the extra part of the superblock stays
-	if err := errors.Join(v.files().remove(successorExtensions...), record.ReadFull(v.dat(), head[SuperblockSize:], SuperblockSize)); err != nil {
+	head := make([]byte, s.end)
+	known := copy(head, headOf(s.idx.Super, v.ColumnState())) // the extra part of another program is read from the log
+	if err := errors.Join(v.files().remove(successorExtensions...), record.ReadFull(v.dat(), head[known:], int64(known))); err != nil {
 		return err
 	}
-	copy(head, s.idx.Super.AppendBinary(nil))
 	if s.idx.Dat, err = v.fs.OpenFile(v.base+".cpd", os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o640); err != nil {
 		return err
 	}

@@ -106,6 +106,9 @@ func (s *Snapshot) CheckFrame(pace Pace) error {
 }
 
 func (s *Snapshot) checkHead(pace Pace) error {
+	if own := s.v.ColumnState(); own != nil {
+		return s.checkColumn(own.Column)
+	}
 	coded, ok := s.Dat.(*codedFile)
 	if !ok {
 		_, err := record.ReadSuperblock(s.Dat)

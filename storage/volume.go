@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
+	"weed/internal/erasure"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
@@ -26,8 +27,9 @@ type Volume struct {
 	content    atomic.Pointer[content]        // replaced when the log is cut below what was published, compacted, or reset
 	resets     atomic.Uint64                  // calls of Log.Reset that may have taken blobs away
 	log        *Log
-	rows       atomic.Pointer[idxfile.File] // the index file of the log, for rowsBetween
-	marked     atomic.Bool                  // see HasMarks
+	rows       atomic.Pointer[idxfile.File]        // the index file of the log, for rowsBetween
+	marked     atomic.Bool                         // see HasMarks
+	column     atomic.Pointer[erasure.ColumnState] // that of meta, for readers without the lock
 	readOnly   causes
 	foreign    bool                      // made by another program
 	noRoom     atomic.Pointer[vfs.Usage] // of the disk when it had no room for an append, which Store.CheckSpace has not seen yet

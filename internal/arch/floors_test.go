@@ -88,7 +88,7 @@ var floors = []floor{
 	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/meta/badsector", "internal/wire", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},
 	{packages: "replica/link", may: []string{"replication", "internal/blob", "internal/security/trust", "internal/wire"}}, // it writes below TLS
-	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/vfs", "internal/wire"}},
+	{packages: "replica/...", may: []string{"replica/...", "replication", "storage/...", "internal/blob", "internal/erasure/...", "internal/task/idlock", "internal/disk/vfs", "internal/wire"}},
 
 	{packages: "takeover/...", may: []string{"takeover/...", "storage/...", "s3/access", "s3/request", "s3/signature", "internal/..."}},
 

@@ -10,8 +10,11 @@ const (
 	// PathColumn runs one step: master -> volume server, POST ColumnCommand -> ColumnStatus. The server responds within seconds. The master
 	// repeats the command while the status says Running. A step that nobody asks about any more is canceled.
 	PathColumn = "/internal/column/step"
-	// PathColumnKeys lists the keys of a column from its index: GET ?volumeId=&set=&epoch=&after= -> ColumnKeys.
+	// PathColumnKeys lists the keys of a column from its index: GET ?volumeId=&set=&epoch=&after=&until= -> ColumnKeys. until is the last key, and optional.
 	PathColumnKeys = "/internal/column/keys"
+	// PathColumnFragment reads a checked fragment for another column: GET ?volumeId=&set=&epoch=&key=&class= -> its data, and HeaderFragment.
+	// With runs=1 the caller goes through the log in order. 404 says that the column lacks the key, and 422 that the fragment is damaged.
+	PathColumnFragment = "/internal/column/fragment"
 	// PathColumnSuspect reports a fragment that a reader had to compute: POST ?fid= -> {}. The server repairs it in the background.
 	PathColumnSuspect = "/internal/column/suspect"
 )
@@ -21,6 +24,9 @@ const (
 //
 // A put or a delete in a column needs the header. In a cluster with a secret it also needs a token for trust.Fragment.
 const HeaderColumn = "Weed-Column"
+
+// HeaderFragment has the four bytes of a fragment's cookie and then its pairs, in base64.
+const HeaderFragment = "Weed-Fragment"
 
 // ColumnPhase says what a column accepts. Every phase serves reads, and is durable.
 type ColumnPhase uint8
@@ -138,4 +144,9 @@ type ColumnKeys struct {
 	Damaged []uint64    `json:"damaged,omitempty"` // among Keys
 	Skipped []uint64    `json:"skipped,omitempty"` // see ColumnGaps
 	Next    uint64      `json:"next,omitempty"`    // the value of after for the next page, 0 at the end
+	// Places and Sizes have an element for each of Keys: a number that grows along the log, and at least the length of the data.
+	Places []uint32 `json:"places"`
+	Sizes  []uint32 `json:"sizes"`
+	// Unsure says that the column may have lost keys without knowing which. Their absence proves nothing.
+	Unsure bool `json:"unsure,omitempty"`
 }

@@ -15,6 +15,9 @@ import (
 //
 // Errors: erasure.ErrDamaged, *storage.CorruptError, storage.ErrNotThere, storage.ErrClosed, that of pace, or the disk's.
 func (k *Keeper) Plan(id uint64, scheme erasure.Scheme, pace storage.Pace) (*erasure.Code, error) {
+	if err := k.v.CheckOrdinary(); err != nil {
+		return nil, err
+	}
 	from, err := k.Snapshot()
 	if err != nil {
 		return nil, err
@@ -65,6 +68,9 @@ func compactedEntries(from *storage.Snapshot, each func(idxfile.Entry)) error {
 //
 // Errors are those of Compact, and storage.ErrCompacted if the log is not the one that was cut.
 func (k *Keeper) UseShards(code *erasure.Code, holders []string) error {
+	if err := k.v.CheckOrdinary(); err != nil {
+		return err
+	}
 	if !k.compacting.TryLock() {
 		return storage.ErrCompacting
 	}

@@ -55,6 +55,9 @@ func (s *handler) postCreate(ctx *fasthttp.RequestCtx) {
 }
 
 func (s *handler) create(order wire.CreateVolume) error {
+	if order.Column != (wire.Column{}) {
+		return s.createColumn(order)
+	}
 	placement, err := blob.ParsePlacement(order.Replication)
 	if err != nil {
 		return err
@@ -81,6 +84,17 @@ func (s *handler) create(order wire.CreateVolume) error {
 	if err == nil {
 		s.node.Log.Info("volume created", "volume", order.ID, "collection", order.Collection,
 			"replication", placement.String(), "ttl", ttl.String())
+	}
+	return err
+}
+
+func (s *handler) createColumn(order wire.CreateVolume) error {
+	if order.TTL != "" || order.Column.Phase > wire.ColumnFormer {
+		return fmt.Errorf("%w: a column has no time to live, and one of three phases", core.ErrParameter)
+	}
+	_, err := s.node.Store.CreateColumn(blob.VolumeID(order.ID), order.Collection, order.Column)
+	if err == nil {
+		s.node.Log.Info("column created", "volume", order.ID, "collection", order.Collection, "first", order.Column.First)
 	}
 	return err
 }

@@ -32,6 +32,9 @@ func (s *handler) compareOrphan(ctx *fasthttp.RequestCtx) (wire.OrphanStatus, er
 	if err != nil {
 		return wire.OrphanStatus{}, err
 	}
+	if err := v.CheckOrdinary(); err != nil {
+		return wire.OrphanStatus{}, err
+	}
 	needed := s.cfg.RepairFromOrphan(v, replication.Server(order.Server))
 	if order.Reclaim {
 		return s.cfg.Preparations.Reclaim(v, order)

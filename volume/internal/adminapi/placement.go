@@ -33,6 +33,9 @@ func (s *handler) setPlacement(order *wire.SetPlacement) error {
 	if err != nil {
 		return err
 	}
+	if err := v.CheckOrdinary(); err != nil {
+		return err
+	}
 	s.node.Configured(order.Config) // the volume gets no new blobs until its members know the epoch, so no heartbeat is waited for
 	if v.Placement() == placement {
 		return nil

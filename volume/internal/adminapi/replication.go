@@ -44,6 +44,10 @@ func (s *handler) postCopies(ctx *fasthttp.RequestCtx) {
 		s.fail(ctx, err)
 		return
 	}
+	if err := v.CheckOrdinary(); err != nil {
+		s.fail(ctx, err)
+		return
+	}
 	if order.Add != "" {
 		if p, err := s.cfg.Preparations.Prepare(v, replication.Server(order.Add), order.Compare); err != nil {
 			s.fail(ctx, err)

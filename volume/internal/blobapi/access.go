@@ -25,6 +25,10 @@ func (s *Handler) Access(ctx *fasthttp.RequestCtx) (httpx.Access, error) {
 			return httpx.AccessOpen, nil
 		}
 		use = trust.Read
+	default:
+		if isFragment(ctx) {
+			use = trust.Fragment
+		}
 	}
 	p, err := blob.ParsePath(path)
 	if err != nil {

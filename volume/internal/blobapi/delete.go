@@ -18,6 +18,10 @@ import (
 // delete answers DELETE of a blob with the length of its content. The chunks of a manifest are deleted first, so that a delete that fails
 // half-way can be repeated. With cm=false the chunks stay.
 func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
+	if isFragment(ctx) {
+		s.deleteFragment(ctx, path)
+		return
+	}
 	p, v, ok := s.find(ctx, path)
 	if !ok {
 		return

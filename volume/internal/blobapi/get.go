@@ -9,6 +9,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
 	"weed/replica"
 	"weed/storage"
 	"weed/volume/internal/core"
@@ -47,6 +48,12 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 		return
 	}
 	v, ok := s.node.Store.Volume(p.Volume)
+	if isFragment(ctx) {
+		if err := admitFragment(ctx, v, stripe.Read); err != nil {
+			s.fail(ctx, err)
+			return
+		}
+	}
 	if !ok {
 		s.redirect(ctx, p.FileID)
 		return

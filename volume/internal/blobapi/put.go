@@ -62,6 +62,12 @@ func (s *Handler) release(w *writer) {
 
 // put answers PUT and POST of a blob: the body, a form's file or the body itself, becomes a needle.
 func (s *Handler) put(ctx *fasthttp.RequestCtx, path []byte) {
+	if isFragment(ctx) {
+		if err := s.putFragment(ctx, path); err != nil {
+			s.fail(ctx, err)
+		}
+		return
+	}
 	p, v, ok := s.find(ctx, path)
 	if !ok {
 		return
@@ -132,18 +138,23 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 		}
 		return v.Put(&w.needle)
 	})
+	return size, s.notePut(v, size, err)
+}
+
+// notePut tells the masters and the metrics what a put has changed. It returns err, the result of that put.
+func (s *Handler) notePut(v *replica.Volume, size int64, err error) error {
 	switch {
 	case errors.Is(err, replication.ErrNotPrimary): // another server may take it
-		return 0, err
+		return err
 	case err != nil:
 		s.noteRefusal(v, err)
-		return 0, err
+		return err
 	}
 	if v.ReadOnly() != 0 { // it has just grown to the size limit
 		s.masters.ReportReadOnly(v.ID())
 	}
 	s.metrics.PutBytes.Add(uint64(size))
-	return size, nil
+	return nil
 }
 
 // minUncountedBytes is the size from which a put pays for uncountIfStuck. Smaller puts would run out of connections before they fill a budget.
@@ -176,6 +187,9 @@ func (s *Handler) find(ctx *fasthttp.RequestCtx, path []byte) (p blob.Path, v *r
 		s.fail(ctx, httperr.ErrDiskOut)
 	} else if !ok {
 		s.fail(ctx, fmt.Errorf("volume %d: %w: ask a master for /dir/lookup?volumeId=%d", p.Volume, storage.ErrNoVolume, p.Volume))
+	} else if err := v.CheckOrdinary(); err != nil {
+		s.fail(ctx, err)
+		return p, nil, false
 	}
 	return p, v, ok
 }

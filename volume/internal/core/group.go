@@ -9,7 +9,7 @@ import (
 // JoinGroup turns a volume into a replicated volume, because its primary wants to bring this copy up to date.
 func (n *Node) JoinGroup(id blob.VolumeID) {
 	v, ok := n.Store.Volume(id)
-	if !ok {
+	if !ok || v.ColumnState() != nil {
 		return
 	}
 	if _, err := n.Store.Join(v, nil); err != nil {

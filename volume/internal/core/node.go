@@ -126,6 +126,7 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	info.CopyEpoch, info.WholeIn, info.InSync = n.epochOf(v.ID)
 	if held, ok := n.Store.Volume(v.ID); ok {
 		info.CompactFloor, info.LogLength = held.Origin().Floor, uint64(held.LogLength())
+		info.Column = held.Column()
 		// The origin is taken from the code, so that a report that spans a compaction never pairs a code with another origin.
 		if coding, coded := held.Coding(); coded {
 			code := coding.Code()

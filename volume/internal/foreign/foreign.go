@@ -59,6 +59,9 @@ var errInPlace = fmt.Errorf(`%w: it is read where SeaweedFS left it, and is not 
 // Prepare returns the work that must end before a volume is copied to a server, or with "" into a backup. It returns nil if
 // the volume can be copied now. For compare see wire.ChangeCopies.
 func (ps *Preparations) Prepare(v *replica.Volume, to replication.Server, compare bool) (*Preparation, error) {
+	if err := v.CheckOrdinary(); err != nil {
+		return nil, err
+	}
 	if !v.Foreign() && !compare {
 		return nil, nil
 	}

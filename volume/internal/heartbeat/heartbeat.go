@@ -231,7 +231,7 @@ func (h *Reporter) compose() *wire.Heartbeat {
 	message := &wire.Heartbeat{
 		URL: h.node.Self.Name, Identity: h.node.Self.ID, PublicURL: h.cfg.PublicURL, DataCenter: h.cfg.DataCenter, Rack: h.cfg.Rack,
 		Machine: h.cfg.Machine, Machines: h.cfg.Machines,
-		Places: h.node.Places.Load().Hash, Cluster: h.Cluster(), Shards: h.node.Shelf.Revision(),
+		Places: h.node.Places.Load().Hash, Cluster: h.Cluster(), Shards: h.node.Shelf.Revision(), Columns: true,
 	}
 	if h.cfg.URL != h.node.Self.Name {
 		message.Address = h.cfg.URL

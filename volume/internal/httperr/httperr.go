@@ -9,6 +9,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/disk"
 	"weed/internal/erasure"
+	"weed/internal/erasure/stripe"
 	"weed/internal/http/httprange"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
@@ -72,13 +73,20 @@ const lostText = "too few shards of this erasure-coded volume can be read: erasu
 
 // Blameless are the errors with a status of 5xx that a client can get from a store that serves all other clients. The client has
 // written a wrong manifest, is too quick, or insists on a volume that the masters no longer give out.
-var Blameless = []error{ErrChunk, imaging.ErrBusy, storage.ErrFull, storage.ErrNoSpace, storage.ErrReadOnly, storage.ErrClosed, ErrDiskOut}
+var Blameless = []error{ErrChunk, imaging.ErrBusy, storage.ErrFull, storage.ErrNoSpace, storage.ErrReadOnly, storage.ErrClosed, ErrDiskOut,
+	stripe.ErrClosed, stripe.ErrFormer}
 
 // Table maps kinds of errors to answers.
 var Table = httpx.ErrorTable{
 	{Kind: blob.ErrMalformed, Status: fasthttp.StatusBadRequest},
 	{Kind: unserved.ErrParameter, Status: fasthttp.StatusBadRequest},
 	{Kind: core.ErrParameter, Status: fasthttp.StatusBadRequest},
+	{Kind: stripe.ErrHeader, Status: fasthttp.StatusBadRequest},
+	{Kind: stripe.ErrFragment, Status: fasthttp.StatusBadRequest},
+	{Kind: stripe.ErrOtherColumn, Status: fasthttp.StatusConflict, Refusal: wire.RefusedOtherColumn},
+	{Kind: stripe.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedVolumeFull, RetryAfterSeconds: 1},
+	{Kind: stripe.ErrFormer, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: storage.ErrColumn, Status: fasthttp.StatusForbidden},
 	{Kind: ErrKey, Status: fasthttp.StatusBadRequest},
 	{Kind: ErrAbandoned, Status: fasthttp.StatusRequestTimeout},
 	{Kind: ErrDigest, Status: fasthttp.StatusBadRequest},

@@ -1,0 +1,113 @@
+package replica
+
+import (
+	"cmp"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/erasure"
+	"weed/internal/erasure/stripe"
+	"weed/internal/wire"
+	"weed/storage"
+)
+
+// A column has a writer like any volume with one copy, and never joins a group. Its phase changes in a turn, and each operation is
+// judged in the turn that appends it. So nothing that a phase forbids is appended after the phase has begun.
+
+// Column returns the zero value for an ordinary volume.
+func (v *Volume) Column() wire.Column { return stripe.Describe(v.ColumnState()) }
+
+// CreateColumn is storage.Store.CreateColumn.
+func (s *Set) CreateColumn(id blob.VolumeID, collection string, c wire.Column) (*Volume, error) {
+	return s.create(id, func() (*storage.Volume, error) {
+		return s.Store.CreateColumn(id, collection, erasure.ColumnState{Column: stripe.Identity(c), Phase: uint8(cmp.Or(c.Phase, wire.ColumnOpen))})
+	})
+}
+
+// PutFragment is Put for a column. It also has the errors of stripe.Admit and stripe.CheckFragment.
+func (v *Volume) PutFragment(n *storage.Needle) error { return v.putFragment(n, stripe.Put, nil) }
+
+func (v *Volume) putFragment(n *storage.Needle, kind stripe.Operation, repairs *Repairs) error {
+	op := operations.Get().(*operation)
+	defer op.release()
+	if err := v.PreparePut(&op.Change, n); err != nil {
+		return err
+	}
+	// The needle's checksum is the one in the header, so the bytes are read once.
+	if err := stripe.CheckFragment(v.Column(), blob.FileID{Volume: v.ID(), Key: n.Key}, n.Pairs, len(n.Data), n.Checksum); err != nil {
+		return err
+	}
+	op.fragment, op.repairs, op.durable = kind, repairs, kind == stripe.Repair
+	return v.do(op)
+}
+
+// DeleteFragment is Delete for a column, also of a damaged fragment. Even a key that is not in the index goes to the writer: the phase
+// may forbid the answer, or a repair may be about to append that key.
+func (v *Volume) DeleteFragment(key blob.Key, cookie blob.Cookie) (size int64, err error) {
+	op := operations.Get().(*operation)
+	defer op.release()
+	v.PrepareDelete(&op.Change, key, cookie)
+	op.fragment = stripe.Delete
+	err = v.do(op)
+	return op.Size, err
+}
+
+// judgeFragment is called in the turn that appends the operation.
+func (v *Volume) judgeFragment(op *operation) {
+	c, fid := v.Column(), blob.FileID{Key: op.Needle.Key, Cookie: op.Needle.Cookie}
+	refusal := stripe.Admit(c, c.Epoch, op.fragment)
+	switch {
+	case refusal != nil:
+	case op.Delete:
+		v.mu.Lock()
+		for _, r := range v.repairs {
+			r.deleted[fid] = true
+		}
+		v.mu.Unlock()
+	case op.repairs != nil && op.repairs.deleted[fid]:
+		refusal = storage.ErrNotFound
+	}
+	op.ForColumn(refusal, op.fragment == stripe.Repair)
+}
+
+// Repairs appends computed fragments to a column, unless they were deleted since BeginRepairs.
+type Repairs struct {
+	v       *Volume
+	deleted map[blob.FileID]bool // owned by the one that takes turns
+}
+
+// BeginRepairs comes before the other columns are asked for their keys. End must follow.
+func (v *Volume) BeginRepairs() *Repairs {
+	r := &Repairs{v: v, deleted: map[blob.FileID]bool{}}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.repairs = append(v.repairs, r)
+	return r
+}
+
+// Put is PutFragment with a sync. It replaces a damaged fragment. The error storage.ErrNotFound says that the fragment was deleted.
+func (r *Repairs) Put(n *storage.Needle) error { return r.v.putFragment(n, stripe.Repair, r) }
+
+// End stops the recording of deletes.
+func (r *Repairs) End() {
+	r.v.mu.Lock()
+	defer r.v.mu.Unlock()
+	r.v.repairs = slices.DeleteFunc(r.v.repairs, func(other *Repairs) bool { return other == r })
+}
+
+// Advance moves a column to a phase, durably, unless it is further already. All that it has admitted before is decided then.
+func (v *Volume) Advance(phase wire.ColumnPhase) error {
+	if v.Column().Phase >= phase {
+		return nil
+	}
+	if v.Disabled().Err() != nil { // its turn may be stuck
+		return v.Unwritable()
+	}
+	return v.Exclusive(func(l *storage.Log) error {
+		_ = l.Sync() // a failure marks the column as damaged, and such a column must still be closed to be replaced
+		return v.ChangeColumn(func(s *erasure.ColumnState) bool {
+			s.Phase = max(s.Phase, uint8(phase))
+			return true
+		})
+	})
+}

@@ -1,0 +1,99 @@
+package blobapi
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/valyala/fasthttp"
+
+	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
+	"weed/internal/http/httpx"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/storage"
+	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
+)
+
+// The fragments of stripes use the routes of blobs, with wire.HeaderColumn.
+
+var headerColumn = []byte(wire.HeaderColumn)
+
+func isFragment(ctx *fasthttp.RequestCtx) bool {
+	return len(ctx.Request.Header.PeekCanonical(headerColumn)) > 0
+}
+
+// admitFragment returns why a request for a fragment is refused. v is nil if the volume is not here.
+func admitFragment(ctx *fasthttp.RequestCtx, v *replica.Volume, op stripe.Operation) error {
+	epoch, err := strconv.ParseUint(string(ctx.Request.Header.PeekCanonical(headerColumn)), 10, 64)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%w %s: give the epoch of the column as a decimal number", core.ErrParameter, wire.HeaderColumn)
+	case v == nil:
+		return stripe.ErrOtherColumn
+	}
+	return stripe.Admit(v.Column(), epoch, op)
+}
+
+// findColumn returns the fragment that a path names, and its column.
+func (s *Handler) findColumn(ctx *fasthttp.RequestCtx, path []byte, op stripe.Operation) (blob.Path, *replica.Volume, error) {
+	p, err := blob.ParsePath(path)
+	if err != nil {
+		return p, nil, err
+	}
+	v, _ := s.node.Store.Volume(p.Volume)
+	return p, v, admitFragment(ctx, v, op)
+}
+
+// putFragment stores the body as it is, because the parity was computed from exactly these bytes. The caller sends the error.
+func (s *Handler) putFragment(ctx *fasthttp.RequestCtx, path []byte) error {
+	p, v, err := s.findColumn(ctx, path, stripe.Put)
+	if err == nil {
+		err = s.admit(v, &p)
+	}
+	if err != nil {
+		return err
+	}
+	body, err := httpx.ReadBody(ctx, s.cfg.Budget, min(s.cfg.FileSizeLimitBytes, stripe.MaxBytes/2))
+	if err != nil {
+		return err
+	}
+	defer body.Release()
+	if httpx.Abandoned(ctx) { // the stripe has gone to another set
+		return httperr.ErrAbandoned
+	}
+	w := writers.Get().(*writer)
+	defer s.release(w)
+	w.body, w.needle = body, storage.Needle{Key: p.Key, Cookie: p.Cookie, Data: body.Bytes, LastModified: httpx.Date()}
+	if w.needle.Pairs, err = pairsOf(&ctx.Request.Header); err != nil {
+		return err
+	}
+	defer s.uncountIfStuck(v, w)()
+	size := int64(len(w.needle.Data))
+	if err = s.notePut(v, size, v.PutFragment(&w.needle)); err == nil {
+		w.answer(ctx, size)
+	}
+	return err
+}
+
+func (s *Handler) deleteFragment(ctx *fasthttp.RequestCtx, path []byte) {
+	p, v, err := s.findColumn(ctx, path, stripe.Delete)
+	var size int64
+	if err == nil {
+		_, _ = v.Stat(p.Key, p.Cookie) // the writer then finds the record in memory, so puts don't wait for these seeks
+		err = s.doHealed(v, &p, func() (err error) {
+			size, err = v.DeleteFragment(p.Key, p.Cookie)
+			return err
+		})
+	}
+	switch {
+	case err == nil:
+		answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, size))
+	case errors.Is(err, storage.ErrNotFound):
+		answerJSON(ctx, fasthttp.StatusNotFound, appendSize(nil, 0))
+	default:
+		s.fail(ctx, err)
+	}
+}
