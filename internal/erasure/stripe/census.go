@@ -1,0 +1,177 @@
+package stripe
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/bits"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+)
+
+// group is a set of sources by their ordinals in a census, or of positions.
+type group uint64
+
+// maxSources is what a group can hold.
+const maxSources = 64
+
+func one(i int) group          { return 1 << i }
+func (g group) has(i int) bool { return g&one(i) != 0 }
+func (g group) first() int     { return bits.TrailingZeros64(uint64(g)) }
+
+// holders says what the sources know about one key.
+type holders struct {
+	key                    blob.Key
+	have, damaged, skipped group
+	place                  uint32 // in the log of the first source that has it
+	size                   uint32 // the largest
+}
+
+// A census is the keys of a job's sources. Indexes give it, so it costs no disk anything.
+type census struct {
+	*Job
+	sources []wire.ColumnSource // in the order in which they are read
+	keys    map[blob.Key]*holders
+
+	heard   group // have listed all their keys, and have not failed since
+	current group
+	own     group // have the job's position
+	open    group // are current, and still take puts
+	unsure  group
+	failure error // of the sources that are not heard
+}
+
+// count lists the keys above after, up to until.
+func (j *Job) count(after, until uint64) (*census, error) {
+	c := &census{Job: j, keys: map[blob.Key]*holders{}}
+	identity := Identity(j.Column)
+	if err := identity.CheckFor(j.ID); err != nil {
+		return nil, err
+	}
+	if j.Local.ID != 0 {
+		c.sources = append(c.sources, j.Local)
+	}
+	for _, s := range j.Sources {
+		if err := identity.CheckFor(blob.VolumeID(s.ID)); err != nil {
+			return nil, err
+		}
+		if s.ID != j.Local.ID || s.Server != j.Local.Server {
+			c.sources = append(c.sources, s)
+		}
+	}
+	if len(c.sources) > maxSources {
+		return nil, fmt.Errorf("a step has at most %d sources", maxSources)
+	}
+	// A copy costs one read, and a computation k. Data columns come before parity, because they need no decoding.
+	rank := func(s wire.ColumnSource) uint32 {
+		if s.ID == uint32(j.ID) {
+			return 0
+		}
+		return s.ID
+	}
+	slices.SortStableFunc(c.sources, func(a, b wire.ColumnSource) int { return cmp.Compare(rank(a), rank(b)) })
+	for i, s := range c.sources {
+		if c.heard |= one(i); !s.Former {
+			c.current |= one(i)
+		}
+		if s.ID == uint32(j.ID) {
+			c.own |= one(i)
+		}
+		if err := c.list(i, after, until); err != nil {
+			c.fail(i, err)
+		}
+	}
+	return c, nil
+}
+
+func (c *census) list(source int, after, until uint64) error {
+	for me := one(source); ; {
+		page, err := c.Reader.Keys(c.sources[source], after, until)
+		switch {
+		case err != nil:
+			return err
+		case len(page.Places) != len(page.Keys) || len(page.Sizes) != len(page.Keys) || page.Next != 0 && page.Next <= after:
+			return errors.New("its list of keys is malformed")
+		}
+		if page.Phase < wire.ColumnClosed {
+			c.open |= me & c.current
+		}
+		if page.Unsure {
+			c.unsure |= me
+		}
+		for i, key := range page.Keys {
+			h := c.of(blob.Key(key))
+			if h.have == 0 {
+				h.place = page.Places[i]
+			}
+			h.have, h.size = h.have|me, max(h.size, page.Sizes[i])
+		}
+		for _, key := range page.Damaged {
+			c.of(blob.Key(key)).damaged |= me
+		}
+		for _, key := range page.Skipped {
+			c.of(blob.Key(key)).skipped |= me
+		}
+		if after = page.Next; after == 0 {
+			return nil
+		}
+	}
+}
+
+func (c *census) of(key blob.Key) *holders {
+	if c.keys[key] == nil {
+		c.keys[key] = &holders{key: key}
+	}
+	return c.keys[key]
+}
+
+func (c *census) fail(source int, err error) {
+	c.heard &^= one(source)
+	c.failure = errors.Join(c.failure, fmt.Errorf("volume %d on %s: %w", c.sources[source].ID, c.sources[source].Server, err))
+}
+
+func (c *census) position(source int) int { return int(c.sources[source].ID - c.Column.First) }
+
+// positions counts the different positions of some sources. A column and its former self are one.
+func (c *census) positions(sources group) int {
+	var all group
+	for ; sources != 0; sources &= sources - 1 {
+		all |= one(c.position(sources.first()))
+	}
+	return bits.OnesCount64(uint64(all))
+}
+
+// inLogOrder returns the keys that pass a test. All columns got their fragments in nearly the same order, so one log's order suits all.
+func (c *census) inLogOrder(wanted func(*holders) bool) (all []*holders) {
+	for _, h := range c.keys {
+		if wanted(h) {
+			all = append(all, h)
+		}
+	}
+	slices.SortFunc(all, func(a, b *holders) int {
+		return cmp.Or(cmp.Compare(a.have.first(), b.have.first()), cmp.Compare(a.place, b.place), cmp.Compare(a.key, b.key))
+	})
+	return all
+}
+
+// heardAll reports whether the current column of each other position has responded.
+func (c *census) heardAll() bool {
+	return c.positions(c.heard&c.current&^c.own) == int(c.Column.Data+c.Column.Parity)-1
+}
+
+// isDead reports whether a stripe is proved to be deleted, or never to have been acknowledged. An acknowledged stripe was in all columns,
+// and a set bears the loss of m fragments. So no current column may have the key, and more than m must lack it without an excuse.
+func (c *census) isDead(h *holders) bool {
+	witnesses := c.heard & c.current &^ (c.open | c.unsure | h.skipped)
+	return h.have&c.current == 0 && c.positions(witnesses) > int(c.Column.Parity)
+}
+
+// isOver reports whether a key needs neither a fragment nor a place among the skipped keys.
+func (c *census) isOver(h *holders) bool {
+	return c.isDead(h) || h.have == 0 && c.heardAll() && c.failure == nil
+}
+
+// isWhole reports whether k positions have a key, intact or not.
+func (c *census) isWhole(h *holders) bool { return c.positions(h.have) >= int(c.Column.Data) }

@@ -1,0 +1,237 @@
+package stripe
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/wire"
+)
+
+// A Job gives one column the fragments that it lacks. It only adds: rows alone know which stripes are live.
+type Job struct {
+	ID      blob.VolumeID
+	Column  wire.Column
+	Sources []wire.ColumnSource
+	// Local is the column that the job completes. For a rebuild it is the column that the new one replaces on its server, or zero.
+	Local  wire.ColumnSource
+	Reader Reader
+	// Append stores a verified fragment, whose memory is only lent. ErrGone says that the key was deleted since the job began.
+	Append func(blob.Key, Fragment) error
+}
+
+// local is the Job.Local of a census that has one.
+const local group = 1
+
+// Result is what a column still lacks after a job.
+type Result struct {
+	Skipped []blob.Key // in ascending order; to be stored with the column
+	Lacking int        // counts those of Skipped that k columns have. They could not be read or stored
+	// Unheard is nil if all other columns have responded.
+	Unheard error
+	Covered []wire.ColumnSource // see wire.ColumnStatus
+}
+
+// ErrLost says that all other columns have responded, and that they can't give a fragment.
+var ErrLost = errors.New("the other columns can't give the fragment")
+
+func (c *census) unheard() error {
+	if c.heardAll() {
+		return nil
+	}
+	return errors.Join(errors.New("not all columns of the set respond"), c.failure)
+}
+
+// resultOf accounts for the keys that the column still does not have.
+func (c *census) resultOf(absent []*holders) Result {
+	r := Result{Unheard: c.unheard()}
+	for _, h := range absent {
+		if c.isOver(h) {
+			continue
+		}
+		if r.Skipped = append(r.Skipped, h.key); c.isWhole(h) {
+			r.Lacking++
+		}
+	}
+	slices.Sort(r.Skipped)
+	return r
+}
+
+// checkSources returns an error unless a rebuild may go on. A column that takes puts does not count: its list may lack a late stripe.
+func (c *census) checkSources() error {
+	if n := c.positions(c.heard &^ c.open); n < int(c.Column.Data) {
+		return errors.Join(fmt.Errorf("%w: %d closed columns respond, and a rebuild needs %d", ErrTooFew, n, c.Column.Data), c.failure)
+	}
+	if c.Local.ID != 0 && c.heard&local == 0 {
+		return fmt.Errorf("the earlier column on this server can't be read, so it stays: %w", c.failure)
+	}
+	return nil
+}
+
+// Rebuild fills an empty column. After an error the caller must drop what was appended. After a success Local is not needed any more.
+func (j *Job) Rebuild() (Result, error) {
+	c, err := j.count(0, math.MaxUint64)
+	if err != nil {
+		return Result{}, err
+	}
+	var absent []*holders
+	for _, h := range c.inLogOrder(func(*holders) bool { return true }) {
+		if err := c.checkSources(); err != nil {
+			return Result{}, err
+		}
+		// A fragment of an earlier self is copied even if its stripe is not whole, so that a move loses nothing.
+		err := ErrTooFew
+		if !c.isOver(h) && (c.isWhole(h) || h.have&c.own != 0) {
+			err = c.obtain(h, c.heard, true, j.Append)
+		}
+		if isMissed(err) {
+			absent = append(absent, h)
+		} else if err != nil {
+			return Result{}, err
+		}
+	}
+	for i, s := range c.sources { // a source may have gone since its last read
+		if c.heard.has(i) {
+			if _, err := j.Reader.Keys(s, 0, 1); err != nil {
+				c.fail(i, err)
+			}
+		}
+	}
+	if j.Local.ID != 0 && slices.ContainsFunc(absent, func(h *holders) bool { return h.have&local != 0 && !c.isDead(h) }) {
+		return Result{}, errors.Join(fmt.Errorf("%w to replace the damaged ones of the earlier column on this server, so it stays", ErrTooFew), c.failure)
+	}
+	return c.resultOf(absent), c.checkSources()
+}
+
+// countWithLocal is count for a job that needs its own column.
+func (j *Job) countWithLocal(after, until uint64) (*census, error) {
+	c, err := j.count(after, until)
+	if err == nil && c.heard&local == 0 {
+		return nil, c.failure
+	}
+	return c, err
+}
+
+// isAbsent reports whether Local lacks a key that it should have, or has to remember.
+func (c *census) isAbsent(h *holders) bool {
+	return h.have&local == 0 && (h.have != 0 || (h.skipped|c.unsure)&local != 0) && !c.isOver(h)
+}
+
+// denseShare is the inverse of the share of keys from which on it is cheaper to read whole logs than to seek.
+const denseShare = 4
+
+// Complete appends to Local what is missing or damaged there. Puts and deletes reach the columns at different times, so a key counts as
+// missing only if it still is after pause. The result is nil if nothing was learned, and may come with an error of Append.
+func (j *Job) Complete(pause func() error) (*Result, error) {
+	c, err := j.countWithLocal(0, math.MaxUint64)
+	if err != nil {
+		return nil, err
+	}
+	missing := map[blob.Key]bool{}
+	for _, h := range c.inLogOrder(c.isAbsent) {
+		missing[h.key] = true
+	}
+	if len(missing) > 0 {
+		if err := pause(); err != nil {
+			return nil, err
+		}
+		if c, err = j.countWithLocal(0, math.MaxUint64); err != nil {
+			return nil, err
+		}
+	}
+	due := c.inLogOrder(func(h *holders) bool {
+		return h.have&h.damaged&local != 0 || c.isAbsent(h) && (missing[h.key] || h.skipped&local != 0)
+	})
+	var absent []*holders
+	for _, h := range due {
+		if err == nil && c.isWhole(h) {
+			err = c.restore(h, len(due)*denseShare > len(c.keys))
+		}
+		if errors.Is(err, ErrGone) {
+			err = nil
+		} else if h.have&local == 0 {
+			absent = append(absent, h)
+		}
+	}
+	r := c.resultOf(absent)
+	if err == nil {
+		r.Covered, err = c.covered()
+	}
+	return &r, err
+}
+
+// restore appends a fragment to Local if the others can give it, and notes that in h.
+func (c *census) restore(h *holders, inRuns bool) error {
+	err := c.obtain(h, ^local, inRuns, c.Append)
+	if err == nil {
+		h.have, h.damaged = h.have|local, h.damaged&^local
+	} else if isMissed(err) {
+		return nil
+	}
+	return err
+}
+
+func ignore(blob.Key, Fragment) error { return nil }
+
+// covered returns the earlier selves of Local that may be deleted.
+func (c *census) covered() (all []wire.ColumnSource, err error) {
+	candidates := c.own & c.heard &^ c.current
+	exclude := func(h *holders) {
+		if h.have&^h.damaged&c.heard&local == 0 && !c.isDead(h) {
+			candidates &^= h.have
+		}
+	}
+	for _, h := range c.keys {
+		exclude(h)
+	}
+	// The index does not know of damage that no read has met. So each fragment is read before its last spare goes.
+	for _, h := range c.inLogOrder(func(h *holders) bool { return h.have&local != 0 && h.have&candidates != 0 }) {
+		if err = c.obtain(h, local, true, ignore); isMissed(err) && h.damaged&local != 0 {
+			err = c.restore(h, false)
+		}
+		if err != nil && !isMissed(err) && !errors.Is(err, ErrGone) {
+			return nil, err
+		}
+		if h.have&local != 0 { // else this column has taken its delete just now
+			exclude(h)
+		}
+	}
+	for ; candidates != 0; candidates &= candidates - 1 {
+		all = append(all, c.sources[candidates.first()])
+	}
+	return all, nil
+}
+
+// Repair replaces a damaged fragment of Local. Errors: ErrGone, ErrLost, ErrTooFew, and those of Append and Reader.
+func (j *Job) Repair(key blob.Key) error {
+	c, err := j.countWithLocal(uint64(key)-1, uint64(key))
+	if err != nil {
+		return err
+	}
+	h := c.of(key)
+	if h.have&local == 0 {
+		return ErrGone
+	}
+	switch err := c.obtain(h, ^local, false, j.Append); {
+	case !isMissed(err):
+		return err
+	case c.heardAll():
+		return fmt.Errorf("%w: %w", ErrLost, err)
+	}
+	return errors.Join(ErrTooFew, c.unheard())
+}
+
+// Prove computes the job's fragment of a key from the other columns, and stores nothing. erasure.ErrDamaged says that the stripe was
+// written with wrong parity. A stripe that can't be read is no error, because the comparison of keys and the other columns report that.
+func (j *Job) Prove(key blob.Key) error {
+	c, err := j.count(uint64(key)-1, uint64(key))
+	if err == nil {
+		err = c.obtain(c.of(key), ^c.own, false, ignore)
+	}
+	if errors.Is(err, ErrTooFew) {
+		return nil
+	}
+	return err
+}
