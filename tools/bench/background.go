@@ -270,9 +270,9 @@ func (s *slowStore) awaitAll(ids []uint32, coded bool) error {
 	})
 }
 
-// replace empties the first disk. It returns how fast its data is written again, in % of one disk's rate.
-func (s *slowStore) replace(ids []uint32, coded bool) (float64, error) {
-	if err := errors.Join(s.restart(0), s.awaitAll(ids, coded)); err != nil {
+// replace empties the first disk. It returns how fast its data is written again, in % of one disk's rate. whole waits until nothing is missing.
+func (s *slowStore) replace(whole func() error) (float64, error) {
+	if err := errors.Join(s.restart(0), whole()); err != nil {
 		return 0, err
 	}
 	s.servers[0].stop()
@@ -289,7 +289,7 @@ func (s *slowStore) replace(ids []uint32, coded bool) (float64, error) {
 		return err
 	})
 	began := time.Now()
-	w, bad := s.disks.during(func() error { return s.awaitAll(ids, coded) })
+	w, bad := s.disks.during(whole)
 	return 100 * float64(w.WrittenBytes) / time.Since(began).Seconds() / modelRate, errors.Join(err, bad)
 }
 
@@ -307,21 +307,25 @@ func (s *slowStore) healing() error {
 		id, _ := strconv.ParseUint(fids.volume, 10, 32)
 		ids = append(ids, uint32(id))
 	}
-	ofCopies, err := s.replace(ids, false)
+	ofCopies, err := s.replace(func() error { return s.awaitAll(ids, false) })
 	if err = errors.Join(err, s.restart(0), s.awaitAll(ids, false)); err != nil {
 		return err
 	}
-	if err := s.disks.undelayed(func() (err error) {
+	if err := s.encode(ids); err != nil {
+		return err
+	}
+	s.verdict("a replaced disk with three copies, of one disk's rate", ofCopies, "at least", 70, "%", ofCopies >= 70)
+	ofShards, err := s.replace(func() error { return s.awaitAll(ids, true) })
+	s.verdict("a replaced disk with 6+2, of one disk's rate", ofShards, "at least", 60, "%", ofShards >= 60)
+	s.rows.add(healRate, ofCopies, ofShards)
+	return err
+}
+
+func (s *slowStore) encode(ids []uint32) error {
+	return s.disks.undelayed(func() (err error) {
 		for _, id := range ids {
 			err = errors.Join(err, s.client.SetVolumeErasure(s.ctx, id, "6+2"))
 		}
 		return errors.Join(err, s.awaitAll(ids, true))
-	}); err != nil {
-		return err
-	}
-	s.verdict("a replaced disk with three copies, of one disk's rate", ofCopies, "at least", 70, "%", ofCopies >= 70)
-	ofShards, err := s.replace(ids, true)
-	s.verdict("a replaced disk with 6+2, of one disk's rate", ofShards, "at least", 60, "%", ofShards >= 60)
-	s.rows.add(healRate, ofCopies, ofShards)
-	return err
+	})
 }

@@ -40,8 +40,8 @@ type survivor struct {
 // surviveFlags let no encoding and no vacuum begin by itself.
 var surviveFlags = []string{"-survive=2", "-erasure=off", "-erasure.after=1s", "-master.garbageThreshold=1"}
 
-func (b isolatedBench) eachSurvivor(measure func(survivor) error) error {
-	m, err := b.machineOfDisks(surviveFlags...)
+func (b isolatedBench) eachSurvivor(flags []string, measure func(survivor) error) error {
+	m, err := b.machineOfDisks(flags...)
 	if err = errors.Join(err, os.Setenv("MINIO_STORAGE_CLASS_STANDARD", "EC:2")); err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ func (b isolatedBench) spinningSurvive() error {
 		return err
 	}
 	defer func() { _ = b.retry(func() error { return os.Remove(group) }) }() // an empty group does no harm
-	return b.eachSurvivor(func(s survivor) error {
+	return b.eachSurvivor(surviveFlags, func(s survivor) error {
 		s.memoryGroup = group
 		if err := s.run(surviveDisks, s.largeWrites, s.shardReads, s.overwrites); err != nil {
 			return err
@@ -233,27 +233,35 @@ type upkeep struct {
 func (m *machineOfDisks) await(done func(upkeep) bool) error {
 	return m.waitFor(20*time.Minute, func() error {
 		var status client.ErasureStatus
-		var list struct {
-			Volumes struct {
-				DataCenters map[string]map[string]map[string][]wire.VolumeInfo
-			}
-		}
-		if err := errors.Join(getJSON(m.url("/vol/erasure"), &status), getJSON(m.url("/vol/status"), &list)); err != nil {
+		copies, err := listCopies(m.url("/vol/status"))
+		if err = errors.Join(err, getJSON(m.url("/vol/erasure"), &status)); err != nil {
 			return err
 		}
 		var now upkeep
 		for _, v := range status.Volumes {
 			now.working = now.working || v.Doing != "" || v.State == client.ErasureEncoding
 		}
-		for _, copies := range list.Volumes.DataCenters["DefaultDataCenter"]["DefaultRack"] {
-			for _, c := range copies {
-				now.plain = now.plain || c.FileCount > 0 && c.ShardedBytes == 0
-				now.garbage += c.DeletedByteCount / 3
-			}
+		for _, c := range copies {
+			now.plain = now.plain || c.FileCount > 0 && c.ShardedBytes == 0
+			now.garbage += c.DeletedByteCount / 3
 		}
 		if !done(now) {
 			return fmt.Errorf("the volumes are %+v: %+v", now, status.Volumes)
 		}
 		return nil
 	})
+}
+
+// listCopies returns what all servers hold.
+func listCopies(statusURL string) (all []wire.VolumeInfo, err error) {
+	var list struct {
+		Volumes struct {
+			DataCenters map[string]map[string]map[string][]wire.VolumeInfo
+		}
+	}
+	err = getJSON(statusURL, &list)
+	for _, copies := range list.Volumes.DataCenters["DefaultDataCenter"]["DefaultRack"] {
+		all = append(all, copies...)
+	}
+	return all, err
 }

@@ -30,8 +30,12 @@ func (b isolatedBench) machineOfDisks(flags ...string) (*machineOfDisks, error) 
 }
 
 func (m *machineOfDisks) startOn(disks slowDisks) (*gateway, error) {
+	return m.startIn(disks.pattern())
+}
+
+func (m *machineOfDisks) startIn(pattern string) (*gateway, error) {
 	keys := []string{"AWS_ACCESS_KEY_ID=" + s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3Key.Secret}
-	return m.startWithBucket(m.s3, slices.Concat(keys, m.launcher, []string{m.weed, "server", "-disks=" + disks.pattern(), "-s3", "-s3.port=" + port(m.s3),
+	return m.startWithBucket(m.s3, slices.Concat(keys, m.launcher, []string{m.weed, "server", "-disks=" + pattern, "-s3", "-s3.port=" + port(m.s3),
 		fmt.Sprint("-master.port=", m.masters), fmt.Sprint("-volume.port=", m.volumes), "-volume.max=100", "-volume.scrubMBps=0"}, m.flags)...)
 }
 
