@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/meta/format"
 	"weed/internal/wire"
 )
 
@@ -125,7 +126,8 @@ func (c *storeUpgrade) Run(ctx context.Context, e *Env) error {
 		err = errors.New(now.Obstacle)
 	}
 	if err == nil && now.Format < now.Latest {
-		if err = c.obtain(ctx, e, "This raises the format of the metadata store. Release 0.3.0 can't use the store afterwards, and there is no way back"); err == nil {
+		older := format.Number(now.Latest).LocksOut()
+		if err = c.obtain(ctx, e, "This raises the format of the metadata store. Release "+older+" can't use the store afterwards, and there is no way back"); err == nil {
 			now, err = e.Filer.UpgradeStore(ctx)
 		}
 	}

@@ -17,7 +17,7 @@ func (a adminRoutes) serveFormat(r *call) {
 	case r.method == http.MethodPost:
 		if err = format.Raise(r.ctx, a.Store, a.can.Census); err == nil {
 			state.Format = state.Latest
-			a.Log.Warn("the format of the metadata store is raised: weed 0.3.0 can no longer use it", "format", state.Format)
+			a.Log.Warn("the format of the metadata store is raised: weed "+format.Latest().LocksOut()+" can no longer use it", "format", state.Format)
 		}
 	default:
 		if err = format.Check(r.ctx, a.can.Census, format.Latest()); errors.Is(err, format.ErrInUse) || errors.Is(err, format.ErrFrozen) {

@@ -27,7 +27,7 @@ const (
 	// Fields allows numbered fields in objects and buckets.
 	Fields Number = 2
 	// Stripes allows contents that are stored as stripes. The number 3 is KnowsSlash.
-	Stripes Number = 4
+	Stripes Number = kv.StripesFormat
 )
 
 // StripesVariable names the environment variable with which tests and the benchmark let a server raise a store to Stripes. Its value is 1.
@@ -39,6 +39,14 @@ func Latest() Number {
 		return Stripes
 	}
 	return Fields
+}
+
+// LocksOut returns the last release that can't use a store of a format after the first.
+func (n Number) LocksOut() string {
+	if n >= Stripes {
+		return "0.6.0"
+	}
+	return "0.3.0"
 }
 
 // Servers tell each other a Number that says what they know. It also grows for a feature that needs no new format of the whole store,

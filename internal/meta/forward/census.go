@@ -17,6 +17,11 @@ var _ format.Census = (*Client)(nil)
 var errLockedOut = fmt.Errorf("%w: the metadata store is new, or store.upgrade has raised the format, and weed 0.3.0 can't use it: upgrade weed on this server",
 	store.ErrUnavailable)
 
+// beforeStripes marks the context of a call from a release up to 0.6.0. Such a server would take a column for an ordinary volume.
+type beforeStripes struct{}
+
+var errBeforeStripes = fmt.Errorf("%w: the metadata store has a format that weed 0.6.0 and older can't use: upgrade weed on this server", store.ErrUnavailable)
+
 var opOutdated = define(22, reads, func(ctx context.Context, l leader, to *format.Number) ([]string, error) {
 	outdated, err := l.Members.Outdated(ctx, *to)
 	outdated = append(outdated, l.server.OlderClients(*to)...)

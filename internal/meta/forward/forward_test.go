@@ -69,7 +69,7 @@ func newGroupWith(t *testing.T, opts store.Options) (g fakeGroup) {
 	}
 	for i := range g {
 		g[i] = &fakeMember{}
-		g[i].backend = &Backend{Store: s, Buckets: buckets, Rows: capability.OfBuckets(buckets), Members: noMembers{}, Raised: g[i].raised.Load}
+		g[i].backend = &Backend{Store: s, Buckets: buckets, Rows: capability.OfBuckets(buckets), Members: noMembers{}, Raised: g[i].raised.Load, AllowsStripes: g[i].raised.Load}
 		g[i].server = NewServer(g[i])
 	}
 	g[0].term.Store(1)

@@ -75,6 +75,9 @@ func (o *operation[A, R]) run(ctx context.Context, s *Server, v version, args *A
 		if v == positional && b.Raised() { // a client calls only after it has heard this member, so a later release never uses this version
 			return errLockedOut
 		}
+		if b.AllowsStripes() && ctx.Value(beforeStripes{}) != nil {
+			return errBeforeStripes
+		}
 		result, err = o.do(ctx, leader{b, s}, args)
 		return err
 	})

@@ -23,6 +23,8 @@ type Backend struct {
 	Members format.Census // asks the members of the group, but not their clients
 	// Raised reports whether the store has a format after the first. It is called for every operation of release 0.3.0.
 	Raised func() bool
+	// AllowsStripes reports whether the store has the format for stripes.
+	AllowsStripes func() bool
 }
 
 // Status is what a member tells its clients.
@@ -60,7 +62,14 @@ func NewServer(m Member) *Server { return &Server{member: m, links: map[*link]st
 
 // Serve serves a connection until it or ctx ends, and closes the connection.
 func (s *Server) Serve(ctx context.Context, conn net.Conn) {
-	l := newLink(ctx, conn, end{serve: s.serve, hear: func(version, []byte) error { return nil }, status: func(v version) ([]byte, <-chan struct{}) {
+	var l *link
+	serve := func(ctx context.Context, v version, op byte, args []byte) []byte {
+		if theirs := l.theirs.Load(); theirs != nil && theirs.format < format.Stripes {
+			ctx = context.WithValue(ctx, beforeStripes{}, true)
+		}
+		return s.serve(ctx, v, op, args)
+	}
+	l = newLink(ctx, conn, end{serve: serve, hear: func(version, []byte) error { return nil }, status: func(v version) ([]byte, <-chan struct{}) {
 		status, changed := s.member.Status()
 		return encode(v, &status), changed
 	}})

@@ -14,13 +14,20 @@ import (
 // no rows even if it joins with an empty directory, and can never lead.
 const raisedByte = 0x05
 
+// stripesByte takes the place of raisedByte once the format allows stripes. The releases up to 0.6.0 close such a connection.
+const stripesByte = 0x06
+
 // dialRaft opens a connection for Raft.
 func (r *replica) dialRaft(ctx context.Context, address string) (net.Conn, error) {
 	conn, err := r.cfg.Dial(ctx, address)
 	if err != nil || !r.machine.files.Load().Raised() {
 		return conn, err
 	}
-	if _, err := conn.Write([]byte{raisedByte}); err != nil {
+	first := byte(raisedByte)
+	if r.machine.files.Load().AllowsStripes() {
+		first = stripesByte
+	}
+	if _, err := conn.Write([]byte{first}); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil

@@ -54,7 +54,8 @@ func (m *machine) open() error {
 	buckets, _ := rules.Buckets() // never fails
 	can := capability.Of(rules)
 	can.Checker = r
-	m.files.Store(&files{r, forward.Backend{Store: rules, Buckets: buckets, Can: can, Rows: capability.OfBuckets(buckets), Members: m.members, Raised: r.Raised}})
+	m.files.Store(&files{r, forward.Backend{Store: rules, Buckets: buckets, Can: can, Rows: capability.OfBuckets(buckets), Members: m.members,
+		Raised: r.Raised, AllowsStripes: r.AllowsStripes}})
 	return nil
 }
 

@@ -139,7 +139,7 @@ func (m *Member) ServeConn(conn net.Conn) {
 	defer context.AfterFunc(m.life, func() { _ = conn.SetReadDeadline(time.Now()) })()
 	_ = conn.SetReadDeadline(time.Now().Add(greetingTime)) // a closed connection fails below
 	_, err := io.ReadFull(conn, purpose[:])
-	if err == nil && purpose[0] == raisedByte {
+	if err == nil && (purpose[0] == raisedByte || purpose[0] == stripesByte) {
 		_, err = io.ReadFull(conn, purpose[:])
 	}
 	switch err = cmp.Or(err, conn.SetReadDeadline(time.Time{})); {

@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/binary"
 	"iter"
+	"strconv"
 )
 
 // Table names a set of rows, which are in byte order of their keys. The numbers are stored.
@@ -31,6 +32,15 @@ const (
 // FormatKey is the row of Settings that holds the store's format, if that is not the first. An engine that older releases can use locks them
 // out no later than it commits this row, and admits them again when the row is deleted. Delete it only if no other row needs the format.
 const FormatKey = "format"
+
+// AllowsStripes reports whether the row FormatKey has a format that releases up to 0.6.0 don't know. The row is a version of 8 bytes, and the number.
+func AllowsStripes(row []byte) bool {
+	n, _ := strconv.Atoi(string(row[min(len(row), 8):]))
+	return n >= StripesFormat
+}
+
+// StripesFormat is the first format with stripes.
+const StripesFormat = 4
 
 var tableNames = [Tables]string{"tree", "removed", "drops", "claims", "used", "settings", "s3.buckets", "s3.rows", "s3.bodies", "s3.removed"}
 

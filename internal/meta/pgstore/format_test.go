@@ -32,6 +32,11 @@ func TestFormatIsRaisedOnlyWithoutOlderProcesses(t *testing.T) {
 		t.Errorf("afterwards: format %d, %v, version %d", now, err, version())
 	}
 
+	_, was, _ := format.Read(t.Context(), s)
+	if _, err := s.SetSetting(t.Context(), format.Setting, was, []byte("4")); err != nil || version() != 3 {
+		t.Errorf("with stripes: %v, version %d", err, version())
+	}
+
 	// A restore brings the format of its source.
 	_, err := s.Raw(t.Context(), raw.Request{Op: raw.Load, Name: "a point of 0.3.0"})
 	must(t, err)

@@ -178,18 +178,23 @@ func (e *Engine) keep(t *txn) error {
 		}
 	}
 	commit := t.changed.commit()
-	if !e.Raised() && slices.ContainsFunc(commit.Writes, raises) {
-		if err := e.db.raise(); err != nil {
+	has := max(e.lockout.Load(), format)
+	needs := has
+	if i := slices.IndexFunc(commit.Writes, setsFormat); i >= 0 {
+		needs = formatFor(commit.Writes[i].Value)
+	}
+	if needs > has {
+		if err := e.db.raise(needs); err != nil {
 			return err
 		}
-		e.raised.Store(true)
+		e.lockout.Store(needs)
 	}
 	if err := e.publish(commit, t); err != nil {
 		return err
 	}
 	// If this step fails or a crash skips it, older releases stay locked out, which is safe.
-	if e.Raised() && slices.ContainsFunc(commit.Writes, lowers) && e.db.setFormat(format) == nil {
-		e.raised.Store(false)
+	if needs < has && e.db.setFormat(needs) == nil {
+		e.lockout.Store(needs)
 	}
 	return nil
 }

@@ -74,11 +74,11 @@ func TestDamageStaysAlone(t *testing.T) {
 func TestLaterFormat(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, dir)
-	err := s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte(metaName)).Put(formatKey, key64(raisedFormat+1)) })
+	err := s.db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte(metaName)).Put(formatKey, key64(stripesFormat+1)) })
 	if err := errors.Join(err, s.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "format is 7") {
+	if _, err := Open(dir, nil); err == nil || !strings.Contains(err.Error(), "format is 8") {
 		t.Errorf("a file of a later format: %v", err)
 	}
 }

@@ -34,9 +34,9 @@ type Engine struct {
 	tasks           chan func() // for the committer
 	flushed         chan error  // the outcome of writing the frozen generation
 	hasContentSpace atomic.Bool
-	budgeted        atomic.Int64 // see budgetedBytes
-	fileBytes       atomic.Int64 // see FileBytes
-	raised          atomic.Bool  // see Raised
+	budgeted        atomic.Int64  // see budgetedBytes
+	fileBytes       atomic.Int64  // see FileBytes
+	lockout         atomic.Uint64 // the format that keeps older releases out: see Raised
 	writes          logWrites
 	scrubber        scrubber
 	suspicion       suspicion

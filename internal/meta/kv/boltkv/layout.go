@@ -115,8 +115,8 @@ func (l *layout) read(tx *bbolt.Tx) error {
 	switch {
 	case tables.err != nil:
 		return tables.err
-	case l.format > raisedFormat:
-		return fmt.Errorf("open %s: its format is %d, this version of weed knows 1 to %d only", db.path, l.format, raisedFormat)
+	case l.format > stripesFormat:
+		return fmt.Errorf("open %s: its format is %d, this version of weed knows 1 to %d only", db.path, l.format, stripesFormat)
 	case unknown != "":
 		return db.damaged(fmt.Sprintf("it has the unknown name %.40q", unknown))
 	case (l.format >= format) != (copies > 0), l.format >= format && !l.whole:

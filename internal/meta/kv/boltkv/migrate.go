@@ -29,8 +29,8 @@ type builder struct {
 }
 
 func (b *builder) add(w kv.Write) error {
-	if raises(w) {
-		if err := b.raise(); err != nil {
+	if setsFormat(w) && w.Value != nil {
+		if err := b.raise(formatFor(w.Value)); err != nil {
 			return err
 		}
 	}

@@ -13,22 +13,30 @@ import (
 // raisedFormat is the format of a file that has the setting kv.FormatKey. Its bytes are laid out as in format 5, and release 0.3.0 refuses it.
 const raisedFormat = 6
 
+// stripesFormat is raisedFormat for a setting that allows stripes. Releases up to 0.6.0 refuse it.
+const stripesFormat = 7
+
 var errRaised = errors.New("this store was created by weed 0.5.0 or later, or store.upgrade has raised its format: older releases can't read its rows")
 
-func raises(w kv.Write) bool {
-	return w.Table == kv.Settings && w.Key == kv.FormatKey && w.Value != nil
-}
+func setsFormat(w kv.Write) bool { return w.Table == kv.Settings && w.Key == kv.FormatKey }
 
-func lowers(w kv.Write) bool {
-	return w.Table == kv.Settings && w.Key == kv.FormatKey && w.Value == nil
+// formatFor returns the format of a file whose setting kv.FormatKey has a value, or is nil.
+func formatFor(setting []byte) uint64 {
+	switch {
+	case setting == nil:
+		return format
+	case kv.AllowsStripes(setting):
+		return stripesFormat
+	}
+	return raisedFormat
 }
 
 // raise must come before the setting is logged: an older release would replay the log into a file that it can open.
-func (f *file) raise() error {
+func (f *file) raise(to uint64) error {
 	if f.legacy {
 		return errors.New("filer.db still has the format of an older release: the log of the last start says why")
 	}
-	return f.setFormat(raisedFormat)
+	return f.setFormat(to)
 }
 
 func (f *file) setFormat(number uint64) error {
@@ -36,16 +44,19 @@ func (f *file) setFormat(number uint64) error {
 }
 
 // Raised reports whether older releases are locked out of the store.
-func (e *Engine) Raised() bool { return e.raised.Load() }
+func (e *Engine) Raised() bool { return e.lockout.Load() >= raisedFormat }
+
+// AllowsStripes reports whether the releases up to 0.6.0 are locked out, too.
+func (e *Engine) AllowsStripes() bool { return e.lockout.Load() >= stripesFormat }
 
 // findRaised is for the start. A member's file has the setting without the format if an older release has applied that commit.
 func (e *Engine) findRaised() error {
-	var hasFormat, hasSetting bool
+	has, needs := uint64(format), uint64(format)
 	err := errors.Join(
-		e.db.inspect(func(s *snapshot) error { hasFormat = s.format == raisedFormat; return nil }),
-		e.View(e.life, func(r kv.Reader) error { hasSetting = r.Get(kv.Settings, kv.FormatKey) != nil; return nil }))
-	if e.raised.Store(hasFormat || hasSetting); err == nil && hasSetting && !hasFormat && !e.db.legacy && e.db.knownDamage() == nil {
-		err = e.db.raise()
+		e.db.inspect(func(s *snapshot) error { has = max(has, s.format); return nil }),
+		e.View(e.life, func(r kv.Reader) error { needs = formatFor(r.Get(kv.Settings, kv.FormatKey)); return nil }))
+	if e.lockout.Store(max(has, needs)); err == nil && needs > has && !e.db.legacy && e.db.knownDamage() == nil {
+		err = e.db.raise(needs)
 	}
 	if errors.Is(err, store.ErrDamaged) || reserve.IsNoSpace(err) { // such a store still serves
 		return nil

@@ -55,3 +55,23 @@ func TestResetFormatAdmitsOlderReleasesOnlyToAnEmptyStore(t *testing.T) {
 		mustClose(t, s)
 	}
 }
+
+func TestFormatOfStripesLocksMoreReleasesOut(t *testing.T) {
+	dir, cfg := t.TempDir(), config{disk: vfs.NewMem()}
+	s := small(t, dir, cfg)
+	version, err := s.SetSetting(t.Context(), kv.FormatKey, 0, []byte("2"))
+	if err != nil || s.AllowsStripes() {
+		t.Fatalf("format 2: %v, or it allows stripes", err)
+	}
+	if _, err := s.SetSetting(t.Context(), kv.FormatKey, version, []byte("4")); err != nil || formatOf(t, s) != stripesFormat {
+		t.Fatalf("while the setting is only in the log: %v, format %d", err, formatOf(t, s))
+	}
+	if err := s.db.setFormat(raisedFormat); err != nil { // a member of 0.6.0 has applied the commit
+		t.Fatal(err)
+	}
+	mustClose(t, s)
+	if s = small(t, dir, cfg); formatOf(t, s) != stripesFormat || !s.AllowsStripes() || !s.Raised() {
+		t.Errorf("the next start leaves format %d", formatOf(t, s))
+	}
+	mustClose(t, s)
+}

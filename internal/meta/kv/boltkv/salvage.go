@@ -87,7 +87,7 @@ func (s *salvage) readLayout(f *file, tx *bbolt.Tx) (err error) {
 	h, copies := findHeader(root.data)
 	s.Checksums, f.legacy = copies > 0, copies == 0
 	switch {
-	case err != nil && (copies == 0 && (s.format == 0 || s.format >= format || !s.whole) || s.format > raisedFormat && !bytes.Contains(root.data, h.encode())):
+	case err != nil && (copies == 0 && (s.format == 0 || s.format >= format || !s.whole) || s.format > stripesFormat && !bytes.Contains(root.data, h.encode())):
 		return err
 	case cmp.Or(err, f.knownDamage()) != nil:
 		s.report(cmp.Or(err, f.knownDamage()).Error())

@@ -102,10 +102,8 @@ func (t *txn) write() {
 		}
 		w.queue(t.session, table)
 	}
-	if c, changed := t.changes[kv.Settings][kv.FormatKey]; changed && c.value != nil {
-		t.session.exec("UPDATE weed_control SET version = $1 WHERE one AND version < $1", schemaVersion)
-	} else if changed {
-		t.session.exec("UPDATE weed_control SET version = $1 WHERE one AND version = $2", firstSchemaVersion, schemaVersion)
+	if c, changed := t.changes[kv.Settings][kv.FormatKey]; changed {
+		t.session.exec("UPDATE weed_control SET version = $1 WHERE one AND version <> $1 AND version <= $2", versionFor(c.value), schemaVersion)
 	}
 	if t.floor != 0 {
 		t.session.exec("UPDATE weed_control SET id_floor = $1 WHERE one", t.floor)

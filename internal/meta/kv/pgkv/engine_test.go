@@ -93,7 +93,7 @@ func schema(t *testing.T, server *pgtest.Server, database string) {
 	must(t, group.Wait())
 
 	// A later release changes the tables during an update.
-	running, upgrade := open(t, server.URL(database)), sync.OnceFunc(func() { server.Query(database, "UPDATE weed_control SET version = 3") })
+	running, upgrade := open(t, server.URL(database)), sync.OnceFunc(func() { server.Query(database, "UPDATE weed_control SET version = 4") })
 	update := running.Update(t.Context(), kv.Cost{}, func(txn kv.Txn) error {
 		upgrade()
 		txn.Put(kv.Tree, "key", nil)
@@ -101,7 +101,7 @@ func schema(t *testing.T, server *pgtest.Server, database string) {
 	})
 	_, start := Open(t.Context(), cfg)
 	for _, err := range []error{update, start, running.View(t.Context(), func(kv.Reader) error { return nil })} {
-		if !strings.Contains(fmt.Sprint(err), "version 3, and this release knows only versions 1 to 2") {
+		if !strings.Contains(fmt.Sprint(err), "version 4, and this release knows only versions 1 to 3") {
 			t.Error(err)
 		}
 	}

@@ -53,11 +53,19 @@ CREATE FUNCTION weed_conflict() RETURNS void LANGUAGE plpgsql AS
 }
 
 // schemaVersion is the latest version that this release knows. Version 2 has the tables of version 1 and the setting kv.FormatKey. Open never
-// sets it, because release 0.3.0 then fails in every transaction, even if it is running.
-const schemaVersion = 2
+// sets it, because release 0.3.0 then fails in every transaction, even if it is running. Version 3 does the same to the releases up to 0.6.0.
+const schemaVersion = 3
 
-// firstSchemaVersion is the version of tables without the setting kv.FormatKey.
-const firstSchemaVersion = 1
+// versionFor returns the version of tables whose setting kv.FormatKey has a value, or is nil.
+func versionFor(setting []byte) int {
+	switch {
+	case setting == nil:
+		return 1
+	case kv.AllowsStripes(setting):
+		return 3
+	}
+	return 2
+}
 
 func checkVersion(version int) error {
 	if version > schemaVersion {
