@@ -27,6 +27,9 @@ type Volume struct {
 	// Sealed says that the volume is erasure-coded, or on its way to or from shards. Erasure is nil until AttachErasure sets it.
 	Sealed  bool           `json:"sealed,omitempty"`
 	Erasure *ErasureVolume `json:"erasure,omitempty"`
+	// Column and Gaps are zero unless the volume is a column, which holds fragments of stripes.
+	Column wire.Column     `json:"column,omitzero"`
+	Gaps   wire.ColumnGaps `json:"gaps,omitzero"`
 }
 
 // VolumeCopy is one copy of a volume as its server last reported it.
@@ -215,6 +218,7 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 func (v *Volume) describe(r *reportedCopy) {
 	p := r.ReplicaPlacement
 	v.Collection, v.TTL, v.Primary = r.Collection, r.TTL, r.Primary
+	v.Column, v.Gaps = r.Column, r.Gaps
 	v.Replication = fmt.Sprintf("%d%d%d", p.DiffDataCenterCount, p.DiffRackCount, p.SameRackCount)
 	v.Writable, v.Sealed = r.State == "writable" && (r.Reason == "" || r.Warns) && !r.Sealed, r.Sealed
 	if v.Reason = r.Reason; r.State == "stray" {

@@ -16,6 +16,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/fence"
+	"weed/internal/meta/format"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/task/pause"
 	"weed/internal/text/plaintext"
@@ -196,8 +197,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	if r.can.Degradable != nil {
 		r.noteDegraded(r.can.Degradable.Degraded())
 	}
+	stripes := r.lookAtStripes(ctx)
 	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil { // otherwise the last count stays
-		r.report.LostFiles = lost
+		r.report.LostFiles, r.report.Stripes = lost, stripes
 	}
 	if r.Sites != nil {
 		r.report.SiteTrouble = oneLine(r.Sites.Trouble())
@@ -208,6 +210,19 @@ func (r *storeReporter) look(ctx context.Context) error {
 		r.report.Copies = 1
 	}
 	return nil
+}
+
+// lookAtStripes returns nil for a store that surely has no stripes. After a failure it claims nothing, so a warning stays.
+func (r *storeReporter) lookAtStripes(ctx context.Context) *wire.StripeReport {
+	if r.can.Census == nil || r.report.Empty {
+		return nil
+	}
+	if has, _, err := format.Read(ctx, r.store); err == nil && has < format.Stripes {
+		return nil
+	}
+	judged, _ := fsck.Judged(ctx, r.store)
+	drops, _ := r.store.Drops(ctx, "", 1)
+	return &wire.StripeReport{Judged: judged, Drops: len(drops) > 0}
 }
 
 // noteDegraded notes which copies of the store are not sound.
@@ -253,7 +268,10 @@ func (r *storeReporter) send(ctx context.Context) error {
 		}
 	}
 	r.warnings, r.report.Deleted = verdict.Warnings, r.deleted(ctx, verdict.Locked)
-	return r.identity.Join(ctx, verdict.Cluster)
+	if verdict.Skipped != 0 {
+		err = fsck.NoteSkipped(ctx, r.store, verdict.Skipped)
+	}
+	return errors.Join(err, r.identity.Join(ctx, verdict.Cluster))
 }
 
 // succeed prepares an empty store to take the place of a lost store, and lets the next report force that.

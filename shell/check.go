@@ -68,7 +68,12 @@ func lacksOf(v *client.Volume) (lacks []string) {
 			lacks = append(lacks, "some unknown writes on "+at.Server)
 		}
 	}
-	if missing := wanted(v) - copiesOf(v); missing > 0 {
+	if v.Gaps.Lacking > 0 {
+		lacks = append(lacks, count(int(v.Gaps.Lacking), "fragment"))
+	}
+	if isColumn(v) && copiesOf(v) == 0 {
+		lacks = append(lacks, "all its fragments")
+	} else if missing := wanted(v) - copiesOf(v); missing > 0 && !isColumn(v) {
 		lacks = append(lacks, fmt.Sprintf("%d of its %d copies", missing, wanted(v)))
 	}
 	for _, s := range v.Shards() {

@@ -184,6 +184,9 @@ func findings(r *filer.VerifyResult) (list []string) {
 	if r.Dangling > 0 {
 		list = append(list, count(int(r.Dangling), "file misses chunks", "files miss chunks"))
 	}
+	if r.Repairable > 0 {
+		list = append(list, count(int(r.Repairable), "fragment awaits its repair", "fragments await their repair"))
+	}
 	if left := r.Leaks - r.Queued; left > 0 {
 		list = append(list, count(int(left), "leaked chunk"))
 	}
@@ -205,6 +208,9 @@ func (c *fsVerify) summary(w io.Writer) {
 		count(int(r.Directories), "directory", "directories"), count(int(r.Volumes), "volume"), count(int(r.Blobs), "chunk"), r.Chunks)
 	if r.Dangling > 0 {
 		fmt.Fprintf(w, "%s: upload them again, or delete them.\n", count(int(r.Dangling), "file misses chunks", "files miss chunks"))
+	}
+	if r.Repairable > 0 {
+		fmt.Fprintln(w, repairableText(r.Repairable))
 	}
 	if r.Aside > 0 {
 		fmt.Fprintf(w, "%s in /lost+found.\n", count(int(r.Aside), "file misses chunks", "files miss chunks"))

@@ -60,9 +60,15 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 	if err := c.damage.find(ctx, e, &s, c.volumes); err != nil {
 		return err
 	}
-	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !isLost(&v) && !c.damage.has(v.ID) }); len(c.volumes) == 0 {
+	up := countColumns(c.volumes)
+	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !up.isLost(&v) && !c.damage.has(v.ID) }); len(c.volumes) == 0 {
 		if len(c.damage.unchecked) > 0 {
 			return fmt.Errorf("nothing was given up, but blobs may be lost. %s", c.damage.unchecked[0])
+		}
+		if c.damage.inColumns {
+			_, err := fmt.Fprintln(e.Out, "Nothing was given up, because damaged fragments are repaired from the other disks. If too few are left, "+
+				"upload the object again, or delete it. To name such objects:", e.advice.Command("weed check -deep"))
+			return err
 		}
 		_, err := fmt.Fprintln(e.Out, "No volume is lost, so there is nothing to give up.")
 		return err
@@ -166,7 +172,7 @@ func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
 			err = giveUpDamaged(ctx, e, v)
 		} else if copiesOf(v) > 0 {
 			err = c.ofShards(ctx, e, v).Run(ctx, &quiet)
-		} else if err = c.forgetVolume(ctx, e, v.ID); err == nil {
+		} else if err = c.forgetVolume(ctx, e, v); err == nil {
 			fmt.Fprintf(e.Out, "Volume %d is given up.\n", v.ID)
 		}
 		if err != nil {
@@ -184,10 +190,12 @@ func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
 // forgetTries is how often the leader is asked. It hears of a forgotten disk with the next heartbeat of that disk's server.
 const forgetTries = 20
 
-func (c *giveUp) forgetVolume(ctx context.Context, e *Env, id uint32) error {
+func (c *giveUp) forgetVolume(ctx context.Context, e *Env, v *client.Volume) error {
 	tries := 0
 	return e.poll(ctx, func() (progress string, done bool, err error) {
-		err = e.Client.ForgetVolume(ctx, id)
+		if err = e.Client.ForgetVolume(ctx, v.ID); isColumn(v) && errors.Is(err, client.ErrNotFound) { // it has gone with its set
+			return "", true, nil
+		}
 		if tries++; len(c.disks) > 0 && tries < forgetTries && client.RefusalOf(err) == wire.RefusedBrokenDisk {
 			return "", false, nil
 		}

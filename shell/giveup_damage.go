@@ -15,6 +15,7 @@ type lostToDamage struct {
 	volumes   []client.Volume
 	blobs     []string
 	unchecked []string // why there may be more
+	inColumns bool     // columns have damage, too
 }
 
 // find reads the volumes with known damage.
@@ -25,6 +26,10 @@ func (l *lostToDamage) find(ctx context.Context, e *Env, s *survey, volumes []cl
 	for i := range volumes {
 		v := &volumes[i]
 		if !check.knownDamage[v.ID] && !v.HasUnknownWrites() || isLost(v) {
+			continue
+		}
+		if isColumn(v) { // the only copy of a fragment is not the only source of its bytes
+			l.inColumns = true
 			continue
 		}
 		fmt.Fprintf(e.Err, "Reading volume %d, which has damage.\n", v.ID)

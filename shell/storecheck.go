@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/internal/blob"
 	"weed/internal/cluster/problems"
 	"weed/internal/text/termtext"
 	"weed/internal/wire"
@@ -67,10 +68,12 @@ type storeReport struct {
 	LeakBytes     int64           `json:"leakBytes"`
 
 	problemWriter
-	lostBlobs spool // all file ids
-	lostLines spool // all lost files and objects, and the lost blobs without a name
-	damaged   bool  // a scrub may repair some of the faults
-	mayBeBack bool  // a copy that is missing may have some of LostBlobs
+	lostBlobs   spool                  // all file ids, also of damaged fragments
+	columns     map[blob.VolumeID]bool // only the filer can tell whether their damage is a loss
+	lostLines   spool                  // all lost files and objects, and the lost blobs without a name
+	damaged     bool                   // a scrub may repair some of the faults
+	columnsAway bool                   // so a stripe that has too few fragments may get enough again
+	mayBeBack   bool                   // a copy that is missing may have some of LostBlobs
 }
 
 func addFind[T any](list *[]T, find T) {
@@ -212,7 +215,7 @@ func (r *storeReport) verdictText() string {
 			lost += ", with the data of " + count(int(r.LostCount), "file or object", "files and objects")
 		}
 		return "LOST: " + lost + ".\nBring back the missing disks or servers. If they are gone for ever, run: " + r.style.Command("weed disk giveup")
-	case r.mayBeBack:
+	case r.mayBeBack || r.LostCount > 0 && r.columnsAway:
 		return "LOST: the data that is listed above can't be read, but a missing copy or shard may have it.\n" +
 			"Delete nothing yet. Bring back the missing disks or servers, and check again."
 	case len(r.LostBlobs) > 0:

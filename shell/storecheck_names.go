@@ -72,7 +72,7 @@ func (n *naming) name(fids []string) {
 	}
 	n.rounds++
 	for _, fid := range fids {
-		if unnamed[withoutCookie(fid)] {
+		if id := withoutCookie(fid); unnamed[id] && !r.columns[id.Volume] {
 			r.lostLines.add("the blob " + fid)
 		}
 	}
@@ -103,6 +103,9 @@ func (n *naming) round(fids []string, unnamed map[blob.FileID]bool) error {
 	})
 	if first {
 		r.Files, r.LeakBytes = result.Files, result.LeakBytes
+		if result.Repairable > 0 {
+			addFind(&r.Faults, repairableText(result.Repairable))
+		}
 	}
 	return err
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/blob"
 	"weed/internal/wire"
 )
 
@@ -24,9 +25,14 @@ func (c *storeCheck) checkVolumes(ctx context.Context, e *Env, s *survey, volume
 	r := &c.report
 	var wanted []*client.Volume
 	var done, total uint64
+	up := countColumns(volumes)
+	r.columns = map[blob.VolumeID]bool{}
 	for i := range volumes {
 		v := &volumes[i]
-		if lacks := lacksOf(v); isLost(v) {
+		if isColumn(v) {
+			r.columns[blob.VolumeID(v.ID)], r.columnsAway = true, r.columnsAway || copiesOf(v) == 0
+		}
+		if lacks := lacksOf(v); up.isLost(v) {
 			addFind(&r.LostVolumes, v.ID)
 		} else if len(lacks) > 0 {
 			addFind(&r.Faults, fmt.Sprintf("Volume %d lacks %s.", v.ID, strings.Join(lacks, ", ")))
@@ -109,7 +115,7 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 		}
 		if badCopies++; badCopies == copiesOf(v) {
 			lost++
-			c.noteLostBlob(p.FID)
+			c.noteLostBlob(v, p.FID)
 		}
 	})
 	if err != nil {
@@ -121,12 +127,13 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 	return c.compareCopies(ctx, e, v)
 }
 
-func (c *storeCheck) noteLostBlob(fid string) {
+func (c *storeCheck) noteLostBlob(v *client.Volume, fid string) {
 	c.reporting.Lock()
 	defer c.reporting.Unlock()
-	c.report.LostBlobCount++
-	addFind(&c.report.LostBlobs, fid)
-	c.report.lostBlobs.add(fid)
+	if c.report.lostBlobs.add(fid); !isColumn(v) {
+		c.report.LostBlobCount++
+		addFind(&c.report.LostBlobs, fid)
+	}
 }
 
 // noteRead reports a volume in which so many blobs could be read from no copy.
@@ -139,7 +146,7 @@ func (c *storeCheck) noteRead(v *client.Volume, read *client.VolumeFsck, lost in
 			addFind(&r.Unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
 		}
 	}
-	r.mayBeBack = r.mayBeBack || lost > 0 && len(lacksOf(v)) > 0
+	r.mayBeBack = r.mayBeBack || lost > 0 && !isColumn(v) && len(lacksOf(v)) > 0
 	if read.Count > 0 {
 		r.damaged = r.damaged || read.Count > lost*len(read.Copies) || len(v.Shards()) > 0
 		addFind(&r.Faults, fmt.Sprintf("Volume %d has %s, such as %s on %s.", v.ID, count(read.Count, "unreadable copy of a blob", "unreadable copies of blobs"),

@@ -7,13 +7,12 @@ import (
 
 	"weed/filer/codec"
 	"weed/filer/store"
-	"weed/internal/blob"
 )
 
 // prober is a Blobs that can tell quickly whether a blob can be read. A read would wait for a volume that is down.
 type prober interface {
 	// Probe returns ErrGone if the blob is surely missing, and another error if its volume does not respond.
-	Probe(ctx context.Context, fid blob.FileID) error
+	Probe(ctx context.Context, c *codec.Chunk) error
 }
 
 const (
@@ -27,7 +26,7 @@ type probedVolume struct {
 	until time.Time
 }
 
-// probe returns an error if a volume with some of the content of a version is down or gone. It asks for one blob of each volume, so it
+// probe returns an error if a volume with some of the content of a version is down or gone, and parity can't replace it. It asks for one blob of each volume, so it
 // finds no damage of single blobs. The version must have been read with its content.
 func (l Link) probe(ctx context.Context, o *Object) error {
 	p, ok := l.b.blobs.(prober)
@@ -35,16 +34,24 @@ func (l Link) probe(ctx context.Context, o *Object) error {
 		return nil
 	}
 	return l.b.Versions().EachChunks(ctx, l.bucket, o, func(chunks []codec.Chunk) error {
+		var failures uint8 // of the current stripe. An ordinary chunk has the position 0, and no parity
 		for i := range chunks {
-			if err := l.probeVolume(ctx, p, chunks[i].FID); err != nil {
-				return err
+			c := &chunks[i]
+			if c.Fragment.Position == 0 {
+				failures = 0
+			}
+			if err := l.probeVolume(ctx, p, c); err != nil {
+				if failures++; failures > c.Fragment.Parity {
+					return err
+				}
 			}
 		}
 		return nil
 	})
 }
 
-func (l Link) probeVolume(ctx context.Context, p prober, fid blob.FileID) error {
+func (l Link) probeVolume(ctx context.Context, p prober, c *codec.Chunk) error {
+	fid := c.FID
 	if fid.Volume == 0 { // a gap, or a content that is stored in its row
 		return nil
 	}
@@ -54,7 +61,7 @@ func (l Link) probeVolume(ctx context.Context, p prober, fid blob.FileID) error 
 	}
 	asking, cancel := context.WithTimeout(ctx, probeTime)
 	defer cancel()
-	err := p.Probe(asking, fid)
+	err := p.Probe(asking, c)
 	if now := l.b.machine(); ctx.Err() == nil && !errors.Is(err, ErrGone) { // a missing blob says nothing about the others
 		l.b.probed.Store(fid.Volume, probedVolume{err, now.Add(max(probeLife, probeShare*now.Sub(began)))})
 	}

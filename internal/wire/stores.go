@@ -50,6 +50,14 @@ type StoreReport struct {
 	Deleted []LockedBucket `json:"deleted,omitempty"`
 	// Clock is nil from releases up to 0.6.0.
 	Clock *ClockReport `json:"clock,omitempty"`
+	// Stripes is nil if the store can't have stripes.
+	Stripes *StripeReport `json:"stripes,omitempty"`
+}
+
+// A StripeReport says what a store has done about skipped keys. See ColumnGaps.
+type StripeReport struct {
+	Judged uint64 `json:"judged,omitempty,string"` // the last StoreVerdict.Skipped after which the store was verified
+	Drops  bool   `json:"drops,omitempty"`         // deletions are pending, which may remove such keys
 }
 
 // A FormerStore is a store that is at hand, so it is not lost.
@@ -74,6 +82,8 @@ type StoreVerdict struct {
 	// Locked are some of the buckets for which the masters protect collections. Each verdict has others.
 	Locked []LockedBucket `json:"locked,omitempty"`
 	Clock  TrustedTime    `json:"clock,omitzero"`
+	// Skipped, unless 0, asks for a verification of the store. It is a token for the keys that columns have skipped.
+	Skipped uint64 `json:"skipped,omitempty,string"`
 }
 
 // A LockedBucket is a bucket with object lock.
@@ -149,5 +159,6 @@ const (
 	StoreDegraded    = "degraded"   // a copy of the names is missing, damaged or behind
 	StoreSiteTrouble = "site"       // a link with another site has a problem
 	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
+	StoreUnverified  = "unverified" // columns have skipped keys, and a store has not been verified since
 	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more
 )

@@ -58,6 +58,8 @@ type VerifyResult struct {
 
 	Dangling int64 `json:"dangling"` // files that miss chunks, without those that were moved aside
 	Aside    int64 `json:"aside"`    // files that miss chunks and are aside, those of this run among them
+	// Repairable counts the missing or damaged fragments that the rest of their stripes can replace.
+	Repairable int64 `json:"repairable,omitempty"`
 
 	Leaks     int64 `json:"leaks"`     // chunks that nothing refers to
 	LeakBytes int64 `json:"leakBytes"` // bytes of those
@@ -73,5 +75,5 @@ type VerifyResult struct {
 
 // Clean reports whether all was looked at, and nothing is left to be repaired.
 func (r *VerifyResult) Clean() bool {
-	return r.Failures == 0 && r.Dangling == 0 && r.Leaks == r.Queued && !r.More
+	return r.Failures == 0 && r.Dangling == 0 && r.Repairable == 0 && r.Leaks == r.Queued && !r.More
 }

@@ -45,7 +45,11 @@ func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, leng
 }
 
 // Probe asks whether a blob can be read, and does not wait for a server that is down.
-func (b bucketBlobs) Probe(ctx context.Context, fid blob.FileID) error {
+func (b bucketBlobs) Probe(ctx context.Context, c *codec.Chunk) error {
+	fid := c.FID
+	if c.IsFragment() {
+		return b.service.probeFragment(ctx, fid)
+	}
 	found, err := b.service.Impatient.Exists(ctx, fid.String())
 	if err == nil && !found {
 		err = fmt.Errorf("%s: %w", fid, objects.ErrGone)

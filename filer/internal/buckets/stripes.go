@@ -2,8 +2,14 @@ package buckets
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io"
 	"time"
 
+	"weed/client"
+	"weed/filer/objects"
+	"weed/internal/blob"
 	"weed/internal/erasure/stripe"
 	"weed/internal/meta/format"
 )
@@ -31,4 +37,21 @@ func (b *Service) mayStripe(ctx context.Context, size int64) bool {
 		b.format.Store(known)
 	}
 	return known.number >= format.Stripes
+}
+
+// probeFragment is bucketBlobs.Probe for a fragment, which only its recorded column may confirm.
+func (b *Service) probeFragment(ctx context.Context, fid blob.FileID) error {
+	columns := b.Impatient.Columns()
+	set, err := columns.Relocate(ctx, fid.Volume)
+	if set != nil && err == nil {
+		var body *client.Download
+		if body, _, err = columns.Open(ctx, set, fid, client.FragmentOptions{Range: "bytes=0-0"}); err == nil {
+			_, err = io.Copy(io.Discard, body)
+			return errors.Join(err, body.Close())
+		}
+	}
+	if err == nil || errors.Is(err, client.ErrNotFound) {
+		return fmt.Errorf("%s: %w", fid, objects.ErrGone)
+	}
+	return err
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/client"
@@ -33,6 +34,7 @@ type Checker struct {
 	KeysAtOnce int64         // blobs that one walk of the tree is compared with; 0 means 8 million
 	RetryPause time.Duration // delay before the second attempt to list a volume, doubled after each attempt; 0 means one second
 	running    sync.Mutex
+	giveWay    atomic.Pointer[func()] // ends the last automatic run, and waits for that
 }
 
 // Options say what a run may do.
@@ -46,6 +48,13 @@ type Options struct {
 // Begin starts a run. The caller must call Execute on the result. unreadable has the file ids of blobs that the caller has found damaged in
 // every copy, with spaces between them. Their files are reported, although the volumes list the blobs. Errors: ErrRunning, tree.ErrParameter.
 func (c *Checker) Begin(opts Options, unreadable io.Reader) (*Run, error) {
+	if end := c.giveWay.Load(); end != nil {
+		(*end)()
+	}
+	return c.begin(opts, unreadable)
+}
+
+func (c *Checker) begin(opts Options, unreadable io.Reader) (*Run, error) {
 	if !c.running.TryLock() {
 		return nil, ErrRunning
 	}

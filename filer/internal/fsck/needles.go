@@ -183,6 +183,12 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 	state := v.volumes[id]
 	var last error
 	for round, compacted := 0, 0; round < listRounds; {
+		// The other columns stand in for a column that is away. Its stripes show whether that is enough.
+		if state.volume.Column.Set != 0 && !slices.ContainsFunc(state.volume.Copies, func(at client.VolumeCopy) bool { return !at.Stray }) {
+			begin()
+			state.unreachable, state.noCopy = true, true
+			return nil
+		}
 		restart := false
 		for i := range state.volume.Copies {
 			at := &state.volume.Copies[i]

@@ -99,6 +99,7 @@ func (v *Run) fail(format string, args ...any) {
 
 // run runs all phases, and records failures in the result.
 func (v *Run) run(ctx context.Context) {
+	skipped, _, _ := readNumber(ctx, v.checker.Store, skippedSetting) // without the token, the leader's warning stays
 	err := v.checker.Files.CheckStore(ctx)
 	if err == nil {
 		err = v.look(ctx)
@@ -118,7 +119,7 @@ func (v *Run) run(ctx context.Context) {
 	case err != nil:
 		v.fail("%v", err)
 	}
-	v.rememberLost(ctx)
+	v.rememberLost(ctx, skipped)
 	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
 }
 

@@ -65,6 +65,11 @@ type suspect struct {
 	row    *buckets.RowRef // the row in a bucket; nil for a file
 	chunks int
 	fids   []blob.FileID
+	doubts []*doubt // its stripes, until judgeStripes has set the fields below
+
+	reason  string        // "" unless fids begins with a fragment
+	counted bool          // see danglingFile
+	awaits  blob.VolumeID // a column whose return may save a stripe, or 0
 }
 
 // visit marks the chunks of an entry, and records the chunks that were not listed.
@@ -97,13 +102,17 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 		case v.volumes[fid.Volume] != nil && v.volumes[fid.Volume].volume != nil || !v.first:
 			continue // another group checks this chunk
 		}
-		s.fids = append(s.fids, fid)
+		if e.Chunks[i].IsFragment() {
+			s.addFragment(&e.Chunks[i])
+		} else {
+			s.fids = append(s.fids, fid)
+		}
 	}
-	if len(s.fids) == 0 || e.Expired(v.checker.Clock.Trusted(v.checker.Now()).Add(clockSkew)) {
+	if len(s.fids)+len(s.doubts) == 0 || e.Expired(v.checker.Clock.Trusted(v.checker.Now()).Add(clockSkew)) {
 		return nil
 	}
 	v.suspects = append(v.suspects, s)
-	if v.pending += len(s.fids); v.pending >= suspectsAtOnce {
+	if v.pending += len(s.fids) + len(s.doubts); v.pending >= suspectsAtOnce {
 		return v.flush(ctx)
 	}
 	return nil
@@ -114,20 +123,33 @@ func (v *Run) isUnreadable(fid blob.FileID) bool {
 	return v.unreadable[blob.FileID{Volume: fid.Volume, Key: fid.Key}]
 }
 
+// stateOf also knows the volumes that the masters have not listed.
+func (v *Run) stateOf(ctx context.Context, id blob.VolumeID) *volumeState {
+	if v.volumes[id] == nil {
+		_, err := v.checker.Client.Lookup(ctx, uint32(id))
+		v.volumes[id] = &volumeState{gone: errors.Is(err, client.ErrNotFound)}
+	}
+	return v.volumes[id]
+}
+
+func (v *Run) noteUnreachable(id blob.VolumeID, err error) {
+	if state := v.volumes[id]; !state.unreachable {
+		state.unreachable = true
+		v.fail("volume %d was not checked: %v", id, err)
+	}
+}
+
+// isGone reports whether a missing chunk no longer exists. Otherwise it is damaged, or its volume is down.
+func (v *Run) isGone(fid blob.FileID) bool {
+	return !v.volumes[fid.Volume].noCopy && !v.set.isLost(fid) && !v.isUnreadable(fid)
+}
+
 // flush asks the volume servers for the chunks of the suspects, and reports the files with missing chunks.
 func (v *Run) flush(ctx context.Context) error {
 	var ask []blob.FileID
 	for _, s := range v.suspects {
 		for _, fid := range s.fids {
-			state := v.volumes[fid.Volume]
-			if state == nil {
-				state = &volumeState{}
-				v.volumes[fid.Volume] = state
-				if _, err := v.checker.Client.Lookup(ctx, uint32(fid.Volume)); errors.Is(err, client.ErrNotFound) {
-					state.gone = true
-				}
-			}
-			if !state.gone && !state.unreachable && !v.set.isLost(fid) && !v.isUnreadable(fid) {
+			if state := v.stateOf(ctx, fid.Volume); !state.gone && !state.unreachable && !v.set.isLost(fid) && !v.isUnreadable(fid) {
 				ask = append(ask, fid)
 			}
 		}
@@ -137,16 +159,19 @@ func (v *Run) flush(ctx context.Context) error {
 		return ctx.Err()
 	}
 	for fid, err := range unknown {
-		if state := v.volumes[fid.Volume]; !state.unreachable {
-			state.unreachable = true
-			v.fail("volume %d was not checked: %v", fid.Volume, err)
-		}
+		v.noteUnreachable(fid.Volume, err)
+	}
+	if err := v.examineStripes(ctx); err != nil {
+		return err
 	}
 	for _, s := range v.suspects {
 		s.fids = slices.DeleteFunc(s.fids, func(fid blob.FileID) bool {
 			state := v.volumes[fid.Volume]
 			return !missing[fid] && !state.gone && !state.noCopy && !v.set.isLost(fid) && !v.isUnreadable(fid)
 		})
+		if err := v.judgeStripes(ctx, &s); err != nil {
+			return err
+		}
 		if len(s.fids) == 0 {
 			continue
 		}
@@ -217,6 +242,11 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	if err != nil || !refers {
 		return err
 	}
+	// The column may come back. As after any failure, nothing is fixed, and the count of lost files is not lowered.
+	if state := v.volumes[s.awaits]; state != nil && !state.lacksShards {
+		state.lacksShards = true
+		v.fail("no server that is up has volume %d, and some stripes have too few fragments without it", s.awaits)
+	}
 	if _, reported := v.dangling[s.path]; reported {
 		return nil // already reported for another group
 	}
@@ -224,7 +254,9 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	d := danglingFile{fid: fid, aside: tree.IsAside(s.path), row: s.row != nil}
 	d.reported = wire.DanglingFile{Path: string(s.path), Missing: len(s.fids), Chunks: s.chunks, FID: fid.String(), Aside: d.aside,
 		Reason: "no server has the chunk"}
-	if v.volumes[fid.Volume].gone {
+	if s.reason != "" {
+		d.reported.Reason = s.reason
+	} else if v.volumes[fid.Volume].gone {
 		d.reported.Reason = fmt.Sprintf("there is no volume %d", fid.Volume)
 	} else if v.volumes[fid.Volume].noCopy {
 		d.reported.Reason = fmt.Sprintf("no server that is up has volume %d", fid.Volume)
@@ -233,10 +265,7 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	} else if v.isUnreadable(fid) {
 		d.reported.Reason = "the chunk is damaged on every server that is up"
 	}
-	isGone := func(fid blob.FileID) bool {
-		return !v.volumes[fid.Volume].noCopy && !v.set.isLost(fid) && !v.isUnreadable(fid)
-	}
-	if d.counted = !d.aside && slices.ContainsFunc(s.fids, isGone); d.counted {
+	if d.counted = !d.aside && s.counted; d.counted {
 		v.lostFiles++
 	}
 	if d.aside {

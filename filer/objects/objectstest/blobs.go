@@ -123,7 +123,8 @@ func (f *filer) Open(_ context.Context, chunks []codec.Chunk, start, length int6
 }
 
 // Probe reports a volume that is lost.
-func (f *filer) Probe(_ context.Context, fid blob.FileID) error {
+func (f *filer) Probe(_ context.Context, c *codec.Chunk) error {
+	fid := c.FID
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	if fid.Volume <= f.disk.lost {

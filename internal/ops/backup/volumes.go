@@ -30,6 +30,9 @@ const (
 	maxCompactions = 10
 )
 
+// errStripes refuses a store with sets. A restore would take their columns for ordinary volumes, and no object in them could be read.
+var errStripes = errors.New("this store has stripes, which a backup can't hold yet, so no point was saved: mirror its buckets to another site, or copy them with an S3 client")
+
 // copyVolumes brings the draft's volumes up to date with all that was acknowledged before the call.
 func (j *job) copyVolumes(ctx context.Context, step string) error {
 	var all []client.Volume
@@ -39,6 +42,9 @@ func (j *job) copyVolumes(ctx context.Context, step string) error {
 	})
 	if err != nil {
 		return err
+	}
+	if slices.ContainsFunc(all, func(v client.Volume) bool { return v.Column.Set != 0 }) {
+		return errStripes
 	}
 	p := &j.run.Draft
 	had := map[uint32]repo.Volume{}

@@ -1,0 +1,227 @@
+package fsck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"weed/client"
+	"weed/filer/codec"
+	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
+	"weed/internal/wire"
+)
+
+// fragmentTime bounds the wait for a column's response.
+const fragmentTime = 10 * time.Second
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// fate is what a run knows of a fragment.
+type fate uint8
+
+const (
+	present   fate = iota // nothing speaks against the fragment
+	destroyed             // its column lacks it, has it damaged, or was given up
+	away                  // no server that is up has its column
+	silent                // its column does not respond
+)
+
+// A doubt is a stripe with fragments that were not listed.
+type doubt struct {
+	stripe.Layout
+	first    blob.FileID
+	unlisted []int  // positions
+	fates    []fate // by position
+	failures []error
+	set      *wire.SetLocation // nil unless the columns were asked
+}
+
+func (d *doubt) fid(position int) blob.FileID {
+	return blob.FileID{Volume: d.Volume(position), Key: d.first.Key, Cookie: d.first.Cookie}
+}
+
+func (d *doubt) count(of fate) (n int) {
+	for _, f := range d.fates {
+		if f == of {
+			n++
+		}
+	}
+	return n
+}
+
+// addFragment notes a fragment that was not listed. The fragments of a stripe follow each other.
+func (s *suspect) addFragment(c *codec.Chunk) {
+	l, first := c.Stripe(), c.FID
+	if first.Volume = l.First; len(s.doubts) == 0 || s.doubts[len(s.doubts)-1].first != first {
+		s.doubts = append(s.doubts, &doubt{Layout: l, first: first})
+	}
+	d := s.doubts[len(s.doubts)-1]
+	d.unlisted = append(d.unlisted, int(c.Fragment.Position))
+}
+
+// examineStripes finds the fates of the suspects' fragments.
+func (v *Run) examineStripes(ctx context.Context) error {
+	var doubts []*doubt
+	for _, s := range v.suspects {
+		doubts = append(doubts, s.doubts...)
+	}
+	for batch := range slices.Chunk(doubts, asksAtOnce) { // a column that fails in one batch is not asked in the next
+		var asks errgroup.Group
+		for _, d := range batch {
+			d.fates, d.failures = make([]fate, d.Shards()), make([]error, d.Shards())
+			for i := range d.fates {
+				d.fates[i] = v.stateOf(ctx, d.Volume(i)).fate()
+			}
+			// A dead disk puts every stripe of its sets in doubt, and costs no request here. Any other unlisted fragment of
+			// such a stripe comes here with the group of its own column.
+			if slices.ContainsFunc(d.unlisted, func(i int) bool { return d.fates[i] == present }) {
+				asks.Go(func() error { return v.examine(ctx, d) })
+			}
+		}
+		if err := errors.Join(asks.Wait(), ctx.Err()); err != nil {
+			return err
+		}
+		for _, d := range batch {
+			for i, err := range d.failures {
+				if err != nil {
+					v.noteUnreachable(d.Volume(i), err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+func (s *volumeState) fate() fate {
+	switch {
+	case s.gone:
+		return destroyed
+	case s.noCopy:
+		return away
+	case s.unreachable:
+		return silent
+	}
+	return present
+}
+
+// examine asks the columns about a stripe. Most unlisted fragments are merely new. But if one is missing, the others are read in full,
+// because a listing does not show whether they can replace it.
+func (v *Run) examine(ctx context.Context, d *doubt) (err error) {
+	columns := v.checker.Client.Columns()
+	if d.set, err = columns.Relocate(ctx, d.First); err != nil && !errors.Is(err, client.ErrNotFound) {
+		return err
+	}
+	if d.set == nil || d.set.First != uint32(d.First) || len(d.set.Columns) != d.Shards() { // no reader finds the stripe
+		d.set, d.fates = nil, slices.Repeat([]fate{destroyed}, d.Shards())
+		return nil
+	}
+	isMissing := func(i int) bool {
+		if d.fates[i] != present {
+			return false
+		}
+		body, _, err := columns.Open(ctx, d.set, d.fid(i), client.FragmentOptions{Range: "bytes=0-0", Timeout: fragmentTime})
+		if err == nil {
+			_, err = io.Copy(io.Discard, body)
+			_ = body.Close()
+		}
+		return err != nil || v.isUnreadable(d.fid(i))
+	}
+	if slices.ContainsFunc(d.unlisted, isMissing) {
+		d.readAll(ctx, columns)
+	}
+	return nil
+}
+
+// readAll compares the fragments with the checksums from the time of the write.
+func (d *doubt) readAll(ctx context.Context, columns client.Columns) {
+	var header *stripe.Header
+	sums := make([]uint32, d.Shards())
+	for i := range d.fates {
+		if d.fates[i] != present {
+			continue
+		}
+		body, text, err := columns.Open(ctx, d.set, d.fid(i), client.FragmentOptions{Timeout: fragmentTime})
+		if err == nil {
+			sum := crc32.New(castagnoli)
+			_, err = io.Copy(sum, io.LimitReader(body, stripe.MaxBytes))
+			sums[i], _ = sum.Sum32(), body.Close()
+		}
+		if h, err := stripe.ParseHeader(text, d.first.Key); err == nil && h.Layout == d.Layout {
+			header = &h
+		}
+		switch refused, _ := errors.AsType[*client.StatusError](err); {
+		case err == nil:
+		case errors.Is(err, client.ErrNotFound) || refused != nil && refused.Status == http.StatusInternalServerError:
+			d.fates[i] = destroyed
+		case d.set.Columns[i].URL == "":
+			d.fates[i] = away
+		default:
+			d.fates[i], d.failures[i] = silent, err
+		}
+	}
+	for i := range d.fates {
+		if d.fates[i] == present && (header == nil || header.Sums[i] != sums[i]) {
+			d.fates[i] = destroyed
+		}
+	}
+}
+
+// judgeStripes adds the missing fragments of lost stripes to a suspect, and reports the other missing fragments for repair.
+func (v *Run) judgeStripes(ctx context.Context, s *suspect) error {
+	s.counted = slices.ContainsFunc(s.fids, v.isGone)
+	for _, d := range s.doubts {
+		missing := d.count(destroyed) + d.count(away)
+		if missing <= d.Parity {
+			if err := v.reportRepairs(ctx, s, d); err != nil {
+				return err
+			}
+			continue
+		}
+		if len(s.fids) == 0 {
+			s.reason = fmt.Sprintf("a stripe needs %d fragments, and %d of its %d can't be read", d.Data, missing, d.Shards())
+		}
+		for i, f := range d.fates {
+			if f == destroyed || f == away {
+				s.fids = append(s.fids, d.fid(i))
+			}
+		}
+		if d.count(destroyed) > d.Parity {
+			s.counted = true
+		} else {
+			s.awaits = d.Volume(slices.Index(d.fates, away))
+		}
+	}
+	if i := slices.IndexFunc(s.fids, v.isUnreadable); i > 0 && s.reason != "" { // the caller recognizes its damage by the first file id
+		s.fids[0], s.fids[i] = s.fids[i], s.fids[0]
+	}
+	s.doubts = nil
+	return nil
+}
+
+// reportRepairs counts the fragments that a readable stripe lacks, and tells their columns. The masters know of a column that is away.
+func (v *Run) reportRepairs(ctx context.Context, s *suspect, d *doubt) error {
+	if d.set != nil && d.count(destroyed) > 0 {
+		if refers, err := v.rowRefers(ctx, s.row, d.first); err != nil || !refers { // then the stripe is being deleted
+			return err
+		}
+	}
+	for i, f := range d.fates {
+		if (f == destroyed || f == away) && slices.Contains(d.unlisted, i) {
+			v.result.Repairable++
+		}
+		if f == destroyed && d.set != nil && v.volumes[d.Volume(i)].fate() == present {
+			if err := v.checker.Client.Columns().Suspect(ctx, d.set, d.fid(i)); err != nil {
+				v.noteUnreachable(d.Volume(i), err)
+			}
+		}
+	}
+	return nil
+}
