@@ -130,7 +130,8 @@ func (c *storeCheck) readVolume(ctx context.Context, e *Env, v *client.Volume) e
 func (c *storeCheck) noteLostBlob(v *client.Volume, fid string) {
 	c.reporting.Lock()
 	defer c.reporting.Unlock()
-	if c.report.lostBlobs.add(fid); !isColumn(v) {
+	c.report.lostBlobs.add(fid)
+	if !isColumn(v) {
 		c.report.LostBlobCount++
 		addFind(&c.report.LostBlobs, fid)
 	}

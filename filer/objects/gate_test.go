@@ -238,3 +238,22 @@ func TestGateClosesWhenTheFormatIsReset(t *testing.T) {
 type raisable struct{ *kvstore.Store }
 
 func (raisable) Outdated(context.Context, format.Number) ([]string, error) { return nil, nil }
+
+func TestStripesAreLoadedOnlyIntoTheirFormat(t *testing.T) {
+	x := start(t)
+	x.must(format.RaiseTo(ctx, x.store, x.store, format.Fields))
+	if err := x.LoadRow(ctx, "b", store.Objects, objects.StripedRow()); !errors.Is(err, format.ErrNoStripes) {
+		t.Errorf("into format 2: %v", err)
+	}
+	x.must(format.RaiseTo(ctx, x.store, x.store, format.Stripes))
+	for range 2 { // the second load replaces the row, and keeps its fragments
+		x.must(x.LoadRow(ctx, "b", store.Objects, objects.StripedRow()))
+	}
+	_, err := x.Change(ctx, "b", "striped", func(o *objects.Object) error { o.Tags = map[string]string{"a": "b"}; return nil })
+	x.must(err)
+	_, err = x.Delete(ctx, "b", "striped", nil)
+	x.must(err)
+	if drops, err := x.store.Drops(ctx, "", 100); err != nil || len(drops) != 5*8+1 {
+		t.Errorf("%d pending deletions, %v", len(drops), err)
+	}
+}

@@ -41,7 +41,8 @@ func (l Link) probe(ctx context.Context, o *Object) error {
 				failures = 0
 			}
 			if err := l.probeVolume(ctx, p, c); err != nil {
-				if failures++; failures > c.Fragment.Parity {
+				failures++
+				if failures > c.Fragment.Parity {
 					return err
 				}
 			}

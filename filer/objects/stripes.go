@@ -64,7 +64,8 @@ func decodeItems(d *codec.Decoder) (chunks []codec.Chunk) {
 			d.Fail()
 			break
 		}
-		if fid.Cookie = blob.Cookie(binary.BigEndian.Uint32(cookie)); data == 0 {
+		fid.Cookie = blob.Cookie(binary.BigEndian.Uint32(cookie))
+		if data == 0 {
 			chunks = append(chunks, codec.Chunk{FID: fid, Size: d.Size(), Mtime: d.Varint(), ETag: d.Text()})
 			continue
 		}
@@ -88,7 +89,8 @@ func (o *Object) portable() *Object {
 		return o
 	}
 	plain := *o
-	if plain.content.striped = false; o.content.upload == "" {
+	plain.content.striped = false
+	if o.content.upload == "" {
 		plain.content.chunks = []codec.Chunk{{Size: o.StoredSize()}}
 	}
 	return &plain

@@ -2,6 +2,7 @@ package objects
 
 import (
 	"bytes"
+	"context"
 	"encoding/hex"
 	"errors"
 	"reflect"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"weed/filer/codec"
+	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/bucket/sse"
 	"weed/internal/erasure"
@@ -23,6 +25,12 @@ func striped(stripes int) *Object {
 		chunks = codec.AppendStripe(chunks, stripe.Layout{Scheme: erasure.Scheme{Data: 6, Parity: 2}, First: 9, Bytes: 100}, blob.Key(i+1), 7)
 	}
 	return &Object{Modified: time.Unix(0, 0), Size: int64(100*stripes + 5), content: inChunks(append(chunks, sample().content.chunks...), nil)}
+}
+
+// StripedRow is for the tests of package objects_test. Its columns are the volumes 9 to 16.
+func StripedRow() *store.Row {
+	head, body := striped(5).encode()
+	return &store.Row{Name: store.Name{Key: "striped"}, Head: head, Body: body}
 }
 
 func TestGoldenStripes(t *testing.T) {
@@ -93,4 +101,28 @@ func FuzzItems(f *testing.F) {
 			t.Errorf("%+v came back as %+v", chunks, again)
 		}
 	})
+}
+
+// downVolumes is a prober.
+type downVolumes struct {
+	Blobs
+	ids []blob.VolumeID
+}
+
+func (d downVolumes) Probe(_ context.Context, c *codec.Chunk) error {
+	if slices.Contains(d.ids, c.FID.Volume) {
+		return errVolumesGone
+	}
+	return nil
+}
+
+func TestProbeCountsOnParity(t *testing.T) {
+	for _, c := range []struct {
+		down []blob.VolumeID
+		want error
+	}{{[]blob.VolumeID{9, 16}, nil}, {[]blob.VolumeID{9, 10, 16}, errVolumesGone}, {[]blob.VolumeID{3}, errVolumesGone}} {
+		if err := LinkOf(New(nil, downVolumes{ids: c.down}, time.Now), "b").probe(t.Context(), striped(2)); err != c.want {
+			t.Errorf("without the volumes %v: %v", c.down, err)
+		}
+	}
 }

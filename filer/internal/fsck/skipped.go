@@ -64,7 +64,8 @@ func (c *Checker) JudgeSkipped(ctx context.Context, every time.Duration) {
 			continue
 		}
 		leased, version, err := readNumber(ctx, c.Store, judgeSetting)
-		if unchanged++; version != seen {
+		unchanged++
+		if version != seen {
 			seen, unchanged = version, 0
 		}
 		if err == nil && (leased == 0 || unchanged >= leaseLooks) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"net/http"
 	"slices"
 	"time"
 
@@ -60,7 +59,8 @@ func (d *doubt) count(of fate) (n int) {
 // addFragment notes a fragment that was not listed. The fragments of a stripe follow each other.
 func (s *suspect) addFragment(c *codec.Chunk) {
 	l, first := c.Stripe(), c.FID
-	if first.Volume = l.First; len(s.doubts) == 0 || s.doubts[len(s.doubts)-1].first != first {
+	first.Volume = l.First
+	if len(s.doubts) == 0 || s.doubts[len(s.doubts)-1].first != first {
 		s.doubts = append(s.doubts, &doubt{Layout: l, first: first})
 	}
 	d := s.doubts[len(s.doubts)-1]
@@ -159,7 +159,7 @@ func (d *doubt) readAll(ctx context.Context, columns client.Columns) {
 		}
 		switch refused, _ := errors.AsType[*client.StatusError](err); {
 		case err == nil:
-		case errors.Is(err, client.ErrNotFound) || refused != nil && refused.Status == http.StatusInternalServerError:
+		case errors.Is(err, client.ErrNotFound) || refused != nil && refused.Status == 500:
 			d.fates[i] = destroyed
 		case d.set.Columns[i].URL == "":
 			d.fates[i] = away

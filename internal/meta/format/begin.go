@@ -35,7 +35,7 @@ func IsEmpty(ctx context.Context, s store.Store) (bool, error) {
 	return err == nil && len(buckets) == 0, err
 }
 
-// Begin gives a new store the latest format, and leaves any other store alone. c is nil for a frozen store.
+// Begin gives a new store the latest format that all its servers know, and leaves any other store alone. c is nil for a frozen store.
 //
 // Begin must come before the store gets its id. After a crash the store is then either raised or still new.
 // Errors: ErrInUse if the new store keeps the first format, because an older server uses it.
@@ -46,7 +46,11 @@ func Begin(ctx context.Context, s store.Store, c Census) error {
 	if isNew, err := IsNew(ctx, s); err != nil || !isNew {
 		return err
 	}
-	if err := Raise(ctx, s, c); !errors.Is(err, store.ErrConflict) { // after a conflict, another server has raised the format
+	err := Raise(ctx, s, c)
+	if errors.Is(err, ErrInUse) && Latest() > Fields {
+		err = RaiseTo(ctx, s, c, Fields)
+	}
+	if !errors.Is(err, store.ErrConflict) { // after a conflict, another server has raised the format
 		return err
 	}
 	return nil

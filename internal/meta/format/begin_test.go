@@ -50,3 +50,27 @@ func TestBegin(t *testing.T) {
 		}
 	}
 }
+
+// oldest is the census of servers that know the formats up to a number.
+type oldest format.Number
+
+func (o oldest) Outdated(_ context.Context, to format.Number) ([]string, error) {
+	if to > format.Number(o) {
+		return []string{"old"}, nil
+	}
+	return nil, nil
+}
+
+func TestStripesNeedTheVariableAndAllServers(t *testing.T) {
+	for _, c := range []struct {
+		variable    string
+		known, want format.Number
+	}{{"", format.Known, format.Fields}, {"1", format.Known, format.Stripes}, {"1", format.KnowsSlash, format.Fields}} {
+		t.Setenv(format.StripesVariable, c.variable)
+		s := kvstore.New(memkv.New(), storetest.Options())
+		err := format.Begin(t.Context(), s, oldest(c.known))
+		if got, _, _ := format.Read(t.Context(), s); got != c.want || err != nil {
+			t.Errorf("%+v: format %d, %v", c, got, err)
+		}
+	}
+}

@@ -105,14 +105,17 @@ func Check(ctx context.Context, c Census, to Number) error {
 }
 
 // Raise gives a store the latest format. An older server that starts after the check is locked out like any later one. Errors: those of Check.
-func Raise(ctx context.Context, s store.Store, c Census) error {
+func Raise(ctx context.Context, s store.Store, c Census) error { return RaiseTo(ctx, s, c, Latest()) }
+
+// RaiseTo is Raise for any format. It lowers none.
+func RaiseTo(ctx context.Context, s store.Store, c Census, to Number) error {
 	now, version, err := Read(ctx, s)
-	if err != nil || now >= Latest() {
+	if err != nil || now >= to {
 		return err
 	}
-	if err := Check(ctx, c, Latest()); err != nil {
+	if err := Check(ctx, c, to); err != nil {
 		return err
 	}
-	_, err = s.SetSetting(ctx, Setting, version, strconv.AppendUint(nil, uint64(Latest()), 10))
+	_, err = s.SetSetting(ctx, Setting, version, strconv.AppendUint(nil, uint64(to), 10))
 	return err
 }

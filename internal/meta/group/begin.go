@@ -50,8 +50,8 @@ func (b *beginning) step(ctx context.Context) bool {
 	if r.raft.Ready(ctx) != nil || !r.isNew(ctx) {
 		return false
 	}
-	unknown, older := r.census(ctx, format.Latest())
-	if older = append(older, b.olderClients(format.Latest())...); len(older) > 0 {
+	unknown, older := r.census(ctx, format.Fields)
+	if older = append(older, b.olderClients(format.Fields)...); len(older) > 0 {
 		r.cfg.Log.Warn(format.KeptAdvice, "reason", strings.Join(older, "; "))
 		return true
 	}
@@ -59,11 +59,17 @@ func (b *beginning) step(ctx context.Context) bool {
 		b.wait(strings.Join(unknown, "; "))
 		return false
 	}
-	err := format.Begin(ctx, r.machine.files.Load().backend.Store, r)
+	err := format.Begin(ctx, r.machine.files.Load().backend.Store, b)
 	if err != nil {
 		b.wait(err.Error())
 	}
 	return err == nil
+}
+
+// Outdated implements format.Census for the members and their clients.
+func (b *beginning) Outdated(ctx context.Context, to format.Number) ([]string, error) {
+	outdated, err := b.replica.Outdated(ctx, to)
+	return append(outdated, b.olderClients(to)...), err
 }
 
 func (b *beginning) wait(reason string) {
