@@ -214,6 +214,7 @@ type volumeServer struct {
 	followed bool               // see wire.ReplicationStatus
 	verdict  wire.OrphanVerdict // on all orphan replicas
 	shards   []wire.Shard
+	steps    []wire.ColumnStep
 }
 
 // incarnations are far apart, because a test counts up from one for each restart.
@@ -362,7 +363,7 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		v.creates++
 		digit := func(i int) int { return int(order.Replication[i] - '0') }
-		info := wire.VolumeInfo{ID: order.ID, Collection: order.Collection, TTL: order.TTL, Version: 3,
+		info := wire.VolumeInfo{ID: order.ID, Collection: order.Collection, TTL: order.TTL, Version: 3, Column: order.Column,
 			ReplicaPlacement: wire.ReplicaPlacement{DiffDataCenterCount: digit(0), DiffRackCount: digit(1), SameRackCount: digit(2)}}
 		v.volumes[order.ID] = info
 		if order.Config != nil {
@@ -401,7 +402,14 @@ func (v *volumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer(200, wire.OrphanStatus{Verdict: v.verdict})
 	case wire.PathShards:
 		answer(200, wire.Shards{Hash: v.hb.Shards, Feeds: true, Shards: v.shards})
+	case wire.PathColumn:
+		answer(200, v.columnStep(body))
 	case wire.PathVolumeReport:
+		if v.hb.Columns {
+			v.reportNow()
+			answer(200, struct{}{})
+			return
+		}
 		answer(404, wire.Error{Error: "tests send the heartbeats"})
 	case wire.PathVolumeCopies:
 		v.changeCopies(body, answer)

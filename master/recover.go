@@ -89,6 +89,14 @@ func renew(machine *state.Machine) error {
 	}
 	// A volume that was being made may have been finished, and written to, since. It counts as made, so that no copy is
 	// deleted. One without copies costs nothing.
+	for s := range machine.View().Sets() {
+		// The same holds for a set. It may also have been closed since, for a rebuild.
+		if s.State != state.ReadOnly {
+			if _, err := apply(machine, state.PutSet(s.In(state.ReadOnly))); err != nil {
+				return err
+			}
+		}
+	}
 	var made []state.StateChange
 	for v := range machine.View().Volumes() {
 		if v.State == state.Creating {

@@ -34,7 +34,7 @@ func (t *Tree) Balance(limit int) []Move {
 		if !n.heard || n.draining || n.max == 0 {
 			continue
 		}
-		l := &load{n: n, used: len(n.volumes) + len(n.strays) + n.reserved, free: n.free(), room: n.spare()}
+		l := &load{n: n, used: n.used() + n.reserved, free: n.free(), room: n.spare()}
 		for id, r := range n.volumes {
 			if v := r.volume; v.open && len(v.members) > 0 && len(v.copies) == len(v.members) {
 				l.ids = append(l.ids, id)

@@ -31,11 +31,17 @@ func (t *Tree) Wasteful() []blob.VolumeID {
 	ids := slices.Collect(maps.Keys(t.wasteful))
 	for _, n := range t.nodes {
 		for i := range n.disks {
-			if id := blob.VolumeID(n.disks[i].NeedsVacuum); n.volumes[id] != nil {
+			if id := blob.VolumeID(n.disks[i].NeedsVacuum); n.volumes[id] != nil || n.columns[id] != nil {
 				ids = append(ids, id)
 			}
 		}
-		if !slices.ContainsFunc(n.disks, func(d wire.Disk) bool { return d.ShortBytes > 0 }) {
+		full := slices.ContainsFunc(n.disks, func(d wire.Disk) bool { return d.ShortBytes > 0 })
+		for id, c := range n.columns {
+			if garbage := c.info.DeletedByteCount; garbage > 0 && (full || float64(garbage) >= t.cfg.GarbageShare*float64(c.info.SizeBytes)) {
+				ids = append(ids, id)
+			}
+		}
+		if !full {
 			continue
 		}
 		for id, r := range n.volumes {

@@ -64,6 +64,7 @@ func (t *Tree) Bind(id blob.VolumeID, g Group) {
 func (t *Tree) Unbind(id blob.VolumeID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	delete(t.histories, id)
 	v := t.volumes[id]
 	if v == nil {
 		return
@@ -180,6 +181,11 @@ func (t *Tree) Presence(id blob.VolumeID, server string) Presence {
 		p.Epoch, p.InSync = r.epoch, n.heard && r.epoch == r.volume.epoch && r.inSync
 		if int(r.disk) < len(n.disks) {
 			p.Disk = &n.disks[r.disk]
+		}
+	} else if c := n.columns[id]; c != nil {
+		p.Holds, p.SizeBytes, p.Extent, p.DeletedBytes = true, c.info.SizeBytes, ExtentOf(&c.info), c.info.DeletedByteCount
+		if c.info.Disk >= 0 && c.info.Disk < len(n.disks) {
+			p.Disk = &n.disks[c.info.Disk]
 		}
 	}
 	return p

@@ -100,7 +100,7 @@ func (t *Tree) Heartbeat(now time.Time, hb *wire.Heartbeat) (Outcome, error) {
 	}
 	n.incarnation, n.sequence, n.seen, n.max = hb.Incarnation, hb.Sequence, now, min(hb.Max, MaxSlots)
 	n.heard, n.reborn, n.blocked = true, !same, max(hb.Blocked, 0)
-	n.codes = hb.Shards != 0
+	n.codes, n.stripes = hb.Shards != 0, hb.Columns
 	out := Outcome{Joined: !same, At: n.at, DiskWarnings: t.takeDisks(n, hb.Disks)}
 	t.takeVolumes(now, n, hb, &out)
 	t.recount(n)
@@ -120,6 +120,12 @@ func (t *Tree) takeVolumes(now time.Time, n *node, hb *wire.Heartbeat, out *Outc
 	var crowded []*layout
 	for i := range hb.Volumes {
 		info := &hb.Volumes[i]
+		if info.Column.Set != 0 {
+			t.putColumn(n, info)
+			continue
+		} else if c := n.columns[blob.VolumeID(info.ID)]; c != nil {
+			t.dropColumn(c)
+		}
 		if conflict := t.put(n, info, n.round); conflict != nil {
 			out.Conflicts = append(out.Conflicts, *conflict)
 			continue
@@ -154,6 +160,11 @@ func (t *Tree) dropUnnamed(now time.Time, n *node) {
 		}
 		t.dropReplica(r)
 	}
+	for _, c := range n.columns {
+		if c.round != n.round {
+			t.dropColumn(c)
+		}
+	}
 	for id, s := range n.strays {
 		if s.round != n.round {
 			t.dropStray(n, id)
@@ -163,6 +174,9 @@ func (t *Tree) dropUnnamed(now time.Time, n *node) {
 
 // forget drops whatever copy a server has of a volume.
 func (t *Tree) forget(n *node, id blob.VolumeID) {
+	if c := n.columns[id]; c != nil {
+		t.dropColumn(c)
+	}
 	if n.strays[id] != nil {
 		t.dropStray(n, id)
 	}

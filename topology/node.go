@@ -51,6 +51,7 @@ type node struct {
 	rank     rank   // in rack.open
 	volumes  map[blob.VolumeID]*replica
 	strays   map[blob.VolumeID]*stray // they take slots too; nil while there are none
+	columns  map[blob.VolumeID]*column
 	// settled holds the copies made by our own orders and not yet seen in a heartbeat: a full heartbeat
 	// that was sent before the order must not take them out again. nil while there are none.
 	settled map[blob.VolumeID]time.Time
@@ -58,17 +59,21 @@ type node struct {
 	outdated map[blob.VolumeID]struct{}
 	draining bool // nothing new is put here
 	codes    bool // it can hold shards and coded copies
+	stripes  bool // it can hold columns
 	shunned  bool // no volume is made here for now
 	skipped  bool // by the ReserveWithout that holds the lock
 	disks    []wire.Disk
 }
+
+// used returns the slots that are taken.
+func (n *node) used() int { return len(n.volumes) + len(n.strays) + len(n.columns) }
 
 // free returns the slots that a new volume may take; it is placed on nothing that is only assumed.
 func (n *node) free() int {
 	if !n.heard || n.draining || n.shunned || n.skipped {
 		return 0
 	}
-	return max(0, n.max-len(n.volumes)-len(n.strays)-n.blocked-n.reserved)
+	return max(0, n.max-n.used()-n.blocked-n.reserved)
 }
 
 // spare returns how large a copy may be that the server takes, on one of its disks. What it does not tell is no bound.
@@ -88,7 +93,7 @@ func (t *Tree) recount(n *node) {
 	if n.rack == nil {
 		return
 	}
-	now := area{max: n.max, free: n.free(), copies: len(n.volumes) + len(n.strays)}
+	now := area{max: n.max, free: n.free(), copies: n.used()}
 	if now.free > 0 {
 		now.openNodes = 1
 	}
@@ -132,7 +137,7 @@ func (t *Tree) attach(now time.Time, at *Location) *node {
 		r = &rack{name: at.Rack, center: center, nodes: map[string]*node{}}
 		center.racks[at.Rack] = r
 	}
-	n := &node{at: at, rack: r, volumes: map[blob.VolumeID]*replica{}, draining: t.draining[at.Name]}
+	n := &node{at: at, rack: r, volumes: map[blob.VolumeID]*replica{}, columns: map[blob.VolumeID]*column{}, draining: t.draining[at.Name]}
 	r.nodes[at.Name] = n
 	t.nodes[at.Name] = n
 	if at.URL != "" {
@@ -155,6 +160,9 @@ func (t *Tree) detach(n *node) {
 	}
 	for _, r := range n.volumes {
 		t.dropReplica(r)
+	}
+	for _, c := range n.columns {
+		t.dropColumn(c)
 	}
 	t.shift(n, area{})
 	r := n.rack

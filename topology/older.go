@@ -108,6 +108,9 @@ func (t *Tree) Reached() (all []Reached) {
 	for _, v := range t.volumes {
 		all = v.appendReached(all)
 	}
+	for id, h := range t.histories {
+		all = append(all, h.reached(id))
+	}
 	t.mu.RUnlock()
 	slices.SortFunc(all, func(a, b Reached) int { return cmp.Compare(a.ID, b.ID) })
 	return all
@@ -118,7 +121,11 @@ func (t *Tree) TakeChangedLengths() (changed []Reached) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for id := range t.advanced {
-		changed = t.volumes[id].appendReached(changed)
+		if v := t.volumes[id]; v != nil {
+			changed = v.appendReached(changed)
+		} else if h := t.histories[id]; h != nil {
+			changed = append(changed, h.reached(id))
+		}
 	}
 	t.advanced = map[blob.VolumeID]struct{}{}
 	return changed
@@ -132,6 +139,7 @@ func (t *Tree) Recall(all []Reached) {
 		v := t.volumes[r.ID]
 		switch {
 		case v == nil:
+			t.recallColumn(r)
 			continue
 		case v.replicated() && cmp.Or(cmp.Compare(r.Epoch, v.committed.epoch), cmp.Compare(r.Extent.Length, v.committed.length)) > 0:
 			v.committed = epochLength{r.Epoch, r.Extent.Length}

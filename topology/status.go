@@ -15,14 +15,15 @@ type ServerStatus struct {
 	Max, Free int               // slots
 	Copies    int               // that it has, refused ones included
 	Disks     []wire.Disk       // none if the server does not tell
-	Volumes   []wire.VolumeInfo // by id, refused copies included; valid until Walk's function returns
+	Volumes   []wire.VolumeInfo // by id, columns and refused copies included; valid until Walk's function returns
 	Heard     bool              // it has reported, and is not only assumed
 	Codes     bool              // it can hold shards and coded copies
+	Columns   bool              // it can hold columns
 }
 
 func (n *node) status() ServerStatus {
-	return ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Copies: len(n.volumes) + len(n.strays), Disks: n.disks,
-		Heard: n.heard, Codes: n.codes}
+	return ServerStatus{Location: n.at, Max: n.max, Free: n.free(), Copies: n.used(), Disks: n.disks,
+		Heard: n.heard, Codes: n.codes, Columns: n.stripes}
 }
 
 // WalkServers is Walk without the Volumes, which are nearly all of its cost.
@@ -63,6 +64,9 @@ func (t *Tree) Walk(f func(ServerStatus)) {
 		for _, s := range n.strays {
 			infos = append(infos, s.info)
 		}
+		for _, c := range n.columns {
+			infos = append(infos, c.info)
+		}
 		status := n.status()
 		t.mu.RUnlock()
 		slices.SortFunc(infos, func(a, b wire.VolumeInfo) int { return cmp.Compare(a.ID, b.ID) })
@@ -94,6 +98,9 @@ func (t *Tree) WalkSome(ids []blob.VolumeID, f func(ServerStatus)) {
 				for _, r := range v.copies {
 					note(r.node, r.info())
 				}
+			}
+			for _, c := range t.columns[id] {
+				note(c.node, c.info)
 			}
 			for _, s := range t.strays[id] {
 				note(s.node, s.info)

@@ -151,6 +151,8 @@ type Tree struct {
 	volumes     map[blob.VolumeID]*volume
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
 	strays      map[blob.VolumeID][]*stray // copies that are none of the volume of their id
+	columns     map[blob.VolumeID][]*column
+	histories   map[blob.VolumeID]*columnHistory
 	troubled    map[blob.VolumeID]Trouble  // volumes that are not served as they should
 	wasteful    map[blob.VolumeID]struct{} // see noteGarbage
 	advanced    map[blob.VolumeID]struct{} // see Lengths.TakeChanged
@@ -182,6 +184,8 @@ func New(cfg Config) *Tree {
 		volumes:     make(map[blob.VolumeID]*volume, cfg.Volumes),
 		mortal:      map[blob.VolumeID]*volume{},
 		strays:      map[blob.VolumeID][]*stray{},
+		columns:     map[blob.VolumeID][]*column{},
+		histories:   map[blob.VolumeID]*columnHistory{},
 		troubled:    map[blob.VolumeID]Trouble{},
 
 		wasteful: map[blob.VolumeID]struct{}{},

@@ -71,6 +71,8 @@ type Overview struct {
 	ChangeStuck string `json:"changeStuck,omitempty"` // why the first of them does not advance
 
 	Unreached []Unreached `json:"unreached,omitempty"`
+	// Unstriped says why gateways have lately stored large objects as copies, although they should store stripes.
+	Unstriped string `json:"unstriped,omitempty"`
 	// Unplaced says why the default replication has no writable volume, and can get none.
 	Unplaced string    `json:"unplaced,omitempty"`
 	Failures []Failure `json:"failures,omitempty"` // the most frequent first

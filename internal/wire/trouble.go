@@ -28,19 +28,21 @@ type TroubleKind string
 const (
 	TroubleAway          TroubleKind = "away"           // no server that is up has a copy
 	TroubleTooFewShards  TroubleKind = "too_few_shards" // some blobs can't be read
+	TroubleStripesLost   TroubleKind = "stripes_lost"   // some stripes of a set can't be read
 	TroubleUnsynced      TroubleKind = "unsynced"       // no copy knows whether it has everything
 	TroubleLacksWrites   TroubleKind = "lacks_writes"   // only an orphan replica has some acknowledged writes
 	TroubleOlder         TroubleKind = "older"          // the copy that is left is older than the volume was
 	TroubleLostEnd       TroubleKind = "lost_end"       // a copy has lost the end of its log
 	TroubleUnknownWrites TroubleKind = "unknown_writes" // the only copy has ReadOnlyUnknownWrites
 	TroubleShardMissing  TroubleKind = "shard_missing"
+	TroubleColumnMissing TroubleKind = "column_missing" // or it has gaps
 	TroubleCopyMissing   TroubleKind = "copy_missing"
 	TroubleReadOnly      TroubleKind = "read_only"
 	TroubleCatchingUp    TroubleKind = "catching_up"
 )
 
-var gravestFirst = []TroubleKind{TroubleAway, TroubleTooFewShards, TroubleUnsynced, TroubleLacksWrites, TroubleOlder, TroubleLostEnd,
-	TroubleUnknownWrites, TroubleShardMissing, TroubleCopyMissing, TroubleReadOnly, TroubleCatchingUp}
+var gravestFirst = []TroubleKind{TroubleAway, TroubleTooFewShards, TroubleStripesLost, TroubleUnsynced, TroubleLacksWrites, TroubleOlder, TroubleLostEnd,
+	TroubleUnknownWrites, TroubleShardMissing, TroubleColumnMissing, TroubleCopyMissing, TroubleReadOnly, TroubleCatchingUp}
 
 // And joins two diagnoses of one volume. The result has the graver kind.
 func (d Diagnosis) And(other Diagnosis) Diagnosis {

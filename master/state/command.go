@@ -27,7 +27,7 @@ var (
 	ErrRemoved = errors.New("volume was removed")
 	// ErrNoServer says that a member has no server record.
 	ErrNoServer = errors.New("no such server")
-	// ErrServerInUse says that a server is a member of a volume, or holds a shard.
+	// ErrServerInUse says that a server is a member of a volume, or holds a shard or a column.
 	ErrServerInUse = errors.New("server holds volumes")
 )
 
@@ -57,10 +57,12 @@ const (
 	kindSetPolicy         kind = 19
 	kindPutMachineServer  kind = 20
 	kindSetSurvive        kind = 21
+	kindPutSet            kind = 22
+	kindRemoveSet         kind = 23
 )
 
 // Kinds returns how many kinds of commands this program knows: those from 1 on. It is no constant, because it grows with releases.
-func Kinds() int { return int(kindSetSurvive) }
+func Kinds() int { return int(kindRemoveSet) }
 
 // SetPlaceKind is the kind of a SetPlace, S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
@@ -74,6 +76,8 @@ const (
 	MachineKind = int(kindPutMachineServer)
 	// SurviveKind is the kind of SetSurvive.
 	SurviveKind = int(kindSetSurvive)
+	// SetsKind is the last kind for sets.
+	SetsKind = int(kindRemoveSet)
 )
 
 // KnownKinds is how many kinds of commands the second release knows.

@@ -21,6 +21,7 @@
 //   - the volume ids: 1 to 2^32-1, each given out at most once; that of a removed volume never comes back;
 //   - the cluster's id: set once, it lets a volume server tell this cluster from another;
 //   - the volumes: layout, state, and the group of servers that holds each, numbered by an epoch;
+//   - the sets: the volumes that hold stripes together, with the holder and the epoch of each column;
 //   - the volume servers: where they are, how many volumes they may hold, and whether they are to be emptied. A server
 //     has a name that it keeps: the address that it had first. Where it is now is on record if that is elsewhere;
 //   - the access keys of S3 clients, whose secrets are sealed with a secret that the masters don't have.
@@ -78,6 +79,8 @@
 //	14    the fields of 0b, machine text, machines u32  PutServer           *Server in force
 //	15    losses u8 (1 or 2), changing u8 (0 or 1),     SetSurvive          Survive
 //	      former placement u8 (0 unless changing)
+//	16    set                                           PutSet              *Set in force
+//	17    first volume id u32, revision u64             RemoveSet           *Set that was removed
 //
 //	text    length u16 (up to MaxTextBytes), bytes (UTF-8, no control characters)
 //	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a and 11 name each volume at most once
@@ -89,6 +92,8 @@
 //	policy  mode u8 (0 inherit, 1 off, 2 copies, 3 auto, 4 named), data shards u8, parity shards u8
 //	erasure revision u64, policy, flags u8 (1 sealed, 2 raised), earlier placement u8, data shards u8, parity
 //	        shards u8, code u64; unless that is 0: floor i64, revision of the log u16, count u8, holder text each
+//	set     id u64, first volume id u32, revision u64, collection text, placement u8, data columns u8, parity columns u8,
+//	        state u8; for each column: holder text, epoch u64, promised epoch u64, target text, checked incarnation u64
 //	S3 key  access key text, identity text, created i64 (unix seconds), disabled u8 (0 or 1), sealed secret
 //	        (length u16, bytes), count of actions u16, action text each; up to MaxS3KeyBytes
 //
@@ -98,7 +103,7 @@
 // fields never change, they get a new version. All masters must know a kind before the first one proposes it,
 // since one that does not would let the state of the others go on without its own: Kinds is what a master tells.
 // Kinds from 0e on raise the format of a master's directory to 2, which the first release refuses. Kind 11 raises it to 3,
-// kinds 12 and 13 to 4, kind 14 to 5, and kinds from 15 on to 6. See FormatOf.
+// kinds 12 and 13 to 4, kind 14 to 5, kind 15 to 6, and kinds from 16 on to 7. See FormatOf.
 //
 // The outcome of a proposal may be unknown, so every command may be given again: a block that was leased
 // to nobody is a gap in the sequence, nothing else; CreateVolumes knows its token; the other commands do
@@ -135,8 +140,9 @@
 //	0f    collection text, policy                                               collection
 //	10    server that names a machine: name text, machine text, machines u32    name
 //	11    the fields of the command 15, once; absent as long as there never was one
+//	12    set                                                                   first volume id
 //
-// Kinds occur in ascending order, each at most once; 04 to 11 are absent while there are no records, and
+// Kinds occur in ascending order, each at most once; 04 to 12 are absent while there are no records, and
 // occur again for each further 1024 records. Masters that know only some refuse the others. The end is the
 // end of the stream. A reader refuses a kind that it does not know: to leave it out would be to lose state. A
 // state has exactly one encoding.

@@ -14,10 +14,15 @@ const (
 	formatMachines = 5
 	// formatSurvive has the losses that the cluster is to survive, too.
 	formatSurvive = 6
+	// formatSets has sets, too.
+	formatSets = 7
 )
 
 // FormatOf returns the lowest format that has a command.
 func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindPutSet {
+		return formatSets
+	}
 	if len(command) >= 2 && kind(command[1]) >= kindSetSurvive {
 		return formatSurvive
 	}
@@ -39,22 +44,25 @@ func (*Machine) FormatOf(command []byte) uint64 {
 // Format returns the lowest format that can hold the state, and the highest one that this program knows.
 func (m *Machine) Format() (needed, known uint64) {
 	m.mu.RLock()
-	named := m.live.named
+	named, sets := m.live.named, m.live.sets.len()
 	m.mu.RUnlock()
+	if sets > 0 {
+		return formatSets, formatSets
+	}
 	if m.Survive().Losses > 0 {
-		return formatSurvive, formatSurvive
+		return formatSurvive, formatSets
 	}
 	if named > 0 {
-		return formatMachines, formatSurvive
+		return formatMachines, formatSets
 	}
 	if m.HasErasure() {
-		return formatErasure, formatSurvive
+		return formatErasure, formatSets
 	}
 	if m.HasChanges() {
-		return formatChanges, formatSurvive
+		return formatChanges, formatSets
 	}
 	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
-		return formatKeys, formatSurvive
+		return formatKeys, formatSets
 	}
-	return FirstFormat, formatSurvive
+	return FirstFormat, formatSets
 }

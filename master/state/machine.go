@@ -51,18 +51,21 @@ type records struct {
 
 	edit        uint64 // under which tables, trees and indexes may be changed in place
 	volumes     *table
-	count       int                     // of volumes
-	changes     int                     // of volumes with a Change
-	named       int                     // of servers that name a machine
-	collections index[string]           // volumes by collection
-	held        index[uint32]           // volumes by the number of a member
-	servers     tree[ServerID, *member] // every member of a volume is here
-	places      *Places                 // of servers that are elsewhere; replaced, never changed
-	s3keys      *S3Keys                 // replaced, never changed
-	draining    []ServerID              // servers to be emptied, in order; replaced, never changed
-	erasures    idSet                   // volumes with an Erasure
-	shards      index[ServerID]         // volumes by the holders of their shards
-	policies    map[string]Policy       // by collection; replaced, never changed
+	count       int                       // of volumes
+	changes     int                       // of volumes with a Change
+	named       int                       // of servers that name a machine
+	collections index[string]             // volumes by collection
+	held        index[uint32]             // volumes by the number of a member
+	servers     tree[ServerID, *member]   // every member of a volume is here
+	places      *Places                   // of servers that are elsewhere; replaced, never changed
+	s3keys      *S3Keys                   // replaced, never changed
+	draining    []ServerID                // servers to be emptied, in order; replaced, never changed
+	erasures    idSet                     // volumes with an Erasure
+	shards      index[ServerID]           // volumes by the holders of their shards
+	policies    map[string]Policy         // by collection; replaced, never changed
+	sets        tree[blob.VolumeID, *Set] // by their first ids
+	openSets    index[string]             // the first ids of the Writable sets, by collection
+	columns     index[ServerID]           // the ids of columns, by holder
 	survive     Survive
 	removed     idSet    // volumes removed
 	growths     []growth // the last MaxTokens CreateVolumes, oldest first; only ever appended to

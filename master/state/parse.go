@@ -97,6 +97,10 @@ func parse(command []byte) (operation, error) {
 		op = f.setPolicy()
 	case kindSetSurvive:
 		op = setSurvive{f.survive()}
+	case kindPutSet:
+		op = putSet{f.set()}
+	case kindRemoveSet:
+		op = removeSet{f.volumeID(), f.u64()}
 	default:
 		return nil, fmt.Errorf("%w: kind %d", ErrUnknown, k)
 	}

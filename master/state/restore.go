@@ -50,6 +50,7 @@ var maxContent = map[section]uint32{
 	sectionPolicies:    blockRecords * (2 + MaxTextBytes + 3),
 	sectionMachines:    blockRecords * (2*(2+MaxTextBytes) + 4),
 	sectionSurvive:     surviveBytes,
+	sectionSets:        blockRecords * maxSetBytes,
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -197,6 +198,8 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		full = f.each(r.machine)
 	case sectionSurvive:
 		r.live.survive = f.survive()
+	case sectionSets:
+		full = f.each(r.set)
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)

@@ -55,6 +55,9 @@ func (op removeServer) apply(m *Machine) any {
 	if shards := l.shards.ids(op.id).len(); shards > 0 {
 		return fmt.Errorf("%w: %s has %d shards", ErrServerInUse, op.id, shards)
 	}
+	if columns := l.columns.ids(op.id).len(); columns > 0 {
+		return fmt.Errorf("%w: %s has %d columns", ErrServerInUse, op.id, columns)
+	}
 	l.countMachine(known, -1)
 	l.servers.delete(l.edit, op.id)
 	delete(l.known, op.id)

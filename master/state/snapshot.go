@@ -40,6 +40,7 @@ const (
 	sectionPolicies    section = 15
 	sectionMachines    section = 16
 	sectionSurvive     section = 17
+	sectionSets        section = 18
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -101,6 +102,7 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 	if r.survive.Losses > 0 {
 		w.record(appendSurvive(w.block(sectionSurvive), r.survive))
 	}
+	r.sets.each(func(_ blob.VolumeID, s *Set) bool { return w.record(appendSet(w.block(sectionSets), s)) })
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))
 	if w.err == nil {

@@ -79,6 +79,8 @@ func (m *Machine) adopt(asked *Volume) (*Volume, error) {
 		return conflict(known)
 	case err == ErrRemoved:
 		return nil, err
+	case l.setOf(asked.ID) != nil:
+		return nil, fmt.Errorf("%w: volume %d is a column", ErrConflict, asked.ID)
 	}
 	if l.count >= MaxVolumes {
 		return nil, fmt.Errorf("%w: %d volumes", ErrExhausted, l.count)

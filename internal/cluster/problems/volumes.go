@@ -23,6 +23,9 @@ func ofVolumes(o *wire.Overview) []Problem {
 	if o.Settling && len(o.Troubles) == 0 {
 		all = append(all, New(Settling, nil))
 	}
+	if o.Unstriped != "" {
+		all = append(all, New(WritesUnstriped, Fields{"reason": o.Unstriped}))
+	}
 	if o.Orphans > 0 {
 		all = append(all, New(Orphans, Fields{"orphans": amount.Of(o.Orphans, "orphan replica")}))
 	}
@@ -62,6 +65,8 @@ func ofTroubles(troubles []wire.Trouble) (all []Problem) {
 var troubleKinds = map[wire.TroubleKind]Kind{
 	wire.TroubleAway:          VolumesUnreadable,
 	wire.TroubleTooFewShards:  VolumesUnreadable,
+	wire.TroubleStripesLost:   StripesUnreadable,
+	wire.TroubleColumnMissing: ColumnsMissing,
 	wire.TroubleUnsynced:      VolumesUnsynced,
 	wire.TroubleLacksWrites:   VolumesLackWrites,
 	wire.TroubleOlder:         VolumesOlder,

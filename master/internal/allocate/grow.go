@@ -188,7 +188,7 @@ func (al *Controller) createRecords(key topology.LayoutKey, pref topology.Prefer
 	}
 	var token state.Token
 	_, _ = rand.Read(token[:]) // never fails: it ends the process instead
-	layout := state.Layout{Collection: key.Collection, Placement: key.Placement, TTL: key.TTL, DiskVersion: diskVersion}
+	layout := state.Layout{Collection: key.Collection, Placement: key.Placement, TTL: key.TTL, DiskVersion: node.DiskVersion}
 	opened := al.cleanup.Claims.Open()
 	ids = state.VolumeIDRange{First: 1, Last: 0} // none
 	defer func() { opened(ids) }()
@@ -291,11 +291,8 @@ func (al *Controller) orderCopies(plan *topology.Reservation, id blob.VolumeID) 
 // emptyCopy returns what a server reports for a copy that it has just created.
 func emptyCopy(plan *topology.Reservation, id blob.VolumeID) wire.VolumeInfo {
 	p := plan.Key.Placement
-	return wire.VolumeInfo{ID: uint32(id), Collection: plan.Key.Collection, TTL: plan.Key.TTL.String(), Version: diskVersion,
+	return wire.VolumeInfo{ID: uint32(id), Collection: plan.Key.Collection, TTL: plan.Key.TTL.String(), Version: node.DiskVersion,
 		ReplicaPlacement: wire.ReplicaPlacement{
 			DiffDataCenterCount: int(p.DataCenters), DiffRackCount: int(p.Racks), SameRackCount: int(p.Servers),
 		}}
 }
-
-// diskVersion is the version of the needles in new volumes.
-const diskVersion = 3

@@ -3,6 +3,7 @@ package async
 import (
 	"context"
 	"sync"
+	"time"
 )
 
 // Flights lets concurrent callers with the same key share one piece of work. Unlike singleflight, it runs the work in Jobs, so that the
@@ -50,9 +51,15 @@ func (f *Flights[K]) Start(key K, work func() error) *Flight {
 }
 
 // Wait returns the result of the work, or the error of ctx if ctx ends first.
-func (fl *Flight) Wait(ctx context.Context) error {
-	if fl.clock.Wait(ctx, Never, fl.done) == Canceled {
+func (fl *Flight) Wait(ctx context.Context) error { return fl.WaitUntil(ctx, Never) }
+
+// WaitUntil is Wait with a deadline on the clock of the work.
+func (fl *Flight) WaitUntil(ctx context.Context, deadline time.Time) error {
+	switch fl.clock.Wait(ctx, deadline, fl.done) {
+	case Canceled:
 		return ctx.Err()
+	case TimeUp:
+		return context.DeadlineExceeded
 	}
 	return fl.err
 }

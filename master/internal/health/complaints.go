@@ -57,18 +57,20 @@ func (h *Controller) noteTroubles() {
 	byReason := tally{}
 	for _, id := range h.degraded() {
 		since[id] = c.since[id] + 1
-		v, ok := h.term.Machine.Volume(id)
-		if !ok || (since[id] <= patientPulses || h.term.Warming()) && !h.hasNoFiles(v) {
-			continue
+		var d wire.Diagnosis
+		lasts := since[id] > patientPulses && !h.term.Warming()
+		if v, ok := h.term.Machine.Volume(id); ok && (lasts || h.hasNoFiles(v)) {
+			d = h.diagnose(v)
+		} else if lasts {
+			d, _ = h.runner.Sets.Diagnose(id)
 		}
-		d := h.diagnose(v)
 		if d.Reason == "" {
-			continue // the volume has recovered
+			continue // the volume has recovered, or may do so in a moment
 		}
 		about := byReason.of(d)
 		about.Pulses = max(about.Pulses, since[id])
 		if about.Volumes++; len(about.First) < maxNamed {
-			about.First = append(about.First, v.ID)
+			about.First = append(about.First, id)
 		}
 	}
 	all := []Complaint{}

@@ -69,15 +69,18 @@ func (h adminRoutes) serveCollectionDelete(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	var ids []blob.VolumeID
+	var sets int
 	err := h.Stores.UnlessLocked(name, func() (err error) {
-		ids, err = h.Cleanup.Retire(name)
+		if sets, err = h.Redundancy.Sets.DeleteIn(name); err == nil {
+			ids, err = h.Cleanup.Retire(name)
+		}
 		return err
 	})
 	switch {
 	case err != nil:
 		h.api.fail(ctx, err)
 		return
-	case len(ids) == 0:
+	case len(ids)+sets == 0:
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "collection "+name+" does not exist")
 		return
 	}
@@ -114,6 +117,10 @@ func (h blobRoutes) deleteBlob(text string) deleted {
 	fid, err := blob.ParseFileID(text)
 	if err != nil {
 		d.Status, d.Error = fasthttp.StatusBadRequest, err.Error()
+		return d
+	}
+	if err := h.Term.RefuseColumn(fid.Volume); err != nil {
+		d.Status, d.Error = fasthttp.StatusConflict, err.Error()
 		return d
 	}
 	var buf [8]*state.Server

@@ -14,6 +14,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/master/internal/cleanup"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/topology"
@@ -182,11 +183,16 @@ func (h internalRoutes) serveSeatTurn(ctx *fasthttp.RequestCtx) {
 // serveForget answers POST /vol/forget.
 func (h adminRoutes) serveForget(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
-	v, ok := h.namedVolume(ctx)
-	if !ok {
+	var err error
+	id, _ := blob.ParseVolumeID(param(ctx, "volumeId")) // namedVolume reports the error
+	if set := h.Term.Machine.View().SetOf(id); set != nil {
+		err = h.Redundancy.Sets.Forget(set.First, cleanup.ErrBrokenDisk)
+	} else if v, ok := h.namedVolume(ctx); ok {
+		err = h.Cleanup.Forget(v)
+	} else {
 		return
 	}
-	if err := h.Cleanup.Forget(v); err != nil {
+	if err != nil {
 		h.api.fail(ctx, err)
 		return
 	}

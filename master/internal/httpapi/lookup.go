@@ -28,6 +28,8 @@ type Found struct {
 	VolumeOrFileID string     `json:"volumeOrFileId"`
 	Locations      []Location `json:"locations,omitempty"`
 	Error          string     `json:"error,omitempty"`
+	// Set is nil unless the volume is a column.
+	Set *wire.SetLocation `json:"set,omitempty"`
 }
 
 // maxLookups bounds the volumes of one /vol/lookup.
@@ -36,10 +38,13 @@ const maxLookups = 10_000
 // holders appends the servers of a volume to dst, the primary first. It includes servers that are down, so that all masters return the same
 // list. It takes no lock. The errors are ErrUnreachable and ErrNotFound, also for a volume that is being created or deleted.
 func (api *Server) holders(id blob.VolumeID, collection string, dst []*state.Server) ([]*state.Server, error) {
-	v, ok := api.node.Machine.Volume(id)
+	v, ok := api.node.VolumeOrColumn(id)
 	if t := api.leadership.Latest(); !ok && t != nil {
 		if err := t.Reconcile.Withholds(id); err != nil {
 			return nil, err
+		}
+		if t.Term.Tree.InReportedSet(id) && !api.node.Machine.View().Removed(id) {
+			return nil, fmt.Errorf("volume %d %w; the masters have not recorded its set yet", id, node.ErrUnreachable)
 		}
 	}
 	if !ok && api.awaitsVolumes(id) {
@@ -66,11 +71,14 @@ func (api *Server) awaitsVolumes(id blob.VolumeID) bool {
 		return false
 	}
 	view := api.node.Machine.View()
-	return view.VolumeCount() == 0 && !view.Removed(id)
+	return view.VolumeCount()+view.SetCount() == 0 && !view.Removed(id)
 }
 
-// locate is like holders, but returns locations of the topology.
+// locate is like holders, but returns locations of the topology. It refuses a column.
 func (h adminRoutes) locate(id blob.VolumeID, collection string, dst []*topology.Location) ([]*topology.Location, error) {
+	if err := h.Term.RefuseColumn(id); err != nil {
+		return nil, err
+	}
 	var buf [8]*state.Server
 	servers, err := h.api.holders(id, collection, buf[:0])
 	for _, s := range servers {
@@ -91,6 +99,11 @@ func (api *Server) lookUp(asked, collection string) (Found, error) {
 	}
 	var buf [8]*state.Server
 	at, err := api.holders(id, collection, buf[:0])
+	if _, plain := api.node.Machine.Volume(id); !plain && !errors.Is(err, node.ErrNotFound) {
+		if set := api.node.Machine.View().SetOf(id); set != nil { // a reader of a column without a holder needs the other columns
+			answer.Set, err = api.node.LocateSet(set), nil
+		}
+	}
 	if err != nil {
 		answer.Error = err.Error()
 		return answer, err

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -69,6 +70,10 @@ func (h adminRoutes) serveReclaim(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters volumeId and server are needed: a volume, and the host:port of the server with its orphan replica")
 		return
 	}
+	if err := h.Term.RefuseColumn(id); err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
 	p, err := h.Redundancy.Reclaim(id, server)
 	h.answerProgress(ctx, p, err)
 }
@@ -82,7 +87,7 @@ func (h adminRoutes) namedVolume(ctx *fasthttp.RequestCtx) (*state.Volume, bool)
 	}
 	v, ok := h.Term.Machine.Volume(id)
 	if !ok || !node.Served(v) {
-		h.api.fail(ctx, fmt.Errorf("volume %d %w", id, node.ErrNotFound))
+		h.api.fail(ctx, cmp.Or(h.Term.RefuseColumn(id), fmt.Errorf("volume %d %w", id, node.ErrNotFound)))
 		return nil, false
 	}
 	return v, true

@@ -26,7 +26,7 @@ func (h statusRoutes) overview() *wire.Overview {
 		o.ChangeStuck = fmt.Sprintf("volume %d waits: %s", changes.Stuck[0].VolumeID, changes.Stuck[0].Reason)
 	}
 	outlooks := h.Redundancy.Summary()
-	o.Settling, o.Orphans = len(outlooks.Degraded) > 0 || h.Health.AnyDegraded(), outlooks.Unproven
+	o.Settling, o.Orphans = len(outlooks.Degraded) > 0 || outlooks.Unchecked || h.Health.AnyDegraded(), outlooks.Unproven
 	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
 	o.Clock = h.Term.Clocks.Status(h.Term.Now())
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
@@ -53,7 +53,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	for _, c := range outlooks.Transfers {
 		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing})
 	}
-	o.Survive = h.Survive.Status()
+	o.Survive, o.Unstriped = h.Survive.Status(), h.Redundancy.Openings.Fallback()
 	o.ReportsProved, o.OwnReadable = h.api.cfg.Guard.Closed(), ownReadable(&o, h.api.cfg.OwnDirs)
 	return &o
 }

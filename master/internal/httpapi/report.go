@@ -143,6 +143,9 @@ type seaweedCopy struct {
 }
 
 func (h statusRoutes) reportCopy(server string, info wire.VolumeInfo) CopyReport {
+	if info.Column.Set != 0 {
+		return h.reportColumn(server, info)
+	}
 	r := CopyReport{VolumeInfo: info, Members: []string{}, State: "stray"}
 	v, ok := h.Term.Machine.Volume(blob.VolumeID(info.ID))
 	if !ok {

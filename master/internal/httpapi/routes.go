@@ -177,6 +177,8 @@ var leaderRoutes = map[string]leaderRoute{
 	wire.PathStalled: {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveStalled)},
 	wire.PathAbandon: {methods: onlyPost, access: httpx.AccessTokens, serve: by(blobRoutes.serveAbandon)},
 
+	wire.PathStripeAssign: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStripeAssign)},
+
 	wire.PathConfigure:     {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveConfigure), passing: asIs},
 	wire.PathConfigureMany: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveConfigureMany), passing: asIs},
 

@@ -41,7 +41,7 @@ func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 		if _, isOther := slices.BinarySearch(others, f.ID); u.addPieces(f) && isOther {
 			counted[uint32(f.ID)] = true
 		}
-	})
+	}, u.addSet)
 	o.DataShards, o.ParityShards = scheme.Data, scheme.Parity
 	t.Tree.WalkSome(others, func(s topology.ServerStatus) {
 		for i := range s.Volumes {

@@ -45,7 +45,7 @@ func (h adminRoutes) readVacuum(ctx *fasthttp.RequestCtx) (threshold float64, id
 		if id, err = blob.ParseVolumeID(text); err != nil {
 			return 0, 0, err
 		}
-		if _, ok := h.Term.Machine.Volume(id); !ok {
+		if _, ok := h.Term.VolumeOrColumn(id); !ok {
 			return 0, 0, fmt.Errorf("volume %d %w", id, node.ErrNotFound)
 		}
 	}

@@ -55,7 +55,7 @@ func readPage(ctx *fasthttp.RequestCtx) (p volumePage, err error) {
 	return p, nil
 }
 
-// ids returns the volumes of a page, including orphan replicas without a record. next is the start of the next
+// ids returns the volumes of a page, including columns, and orphan replicas without a record. next is the start of the next
 // page, or 0 after the last page.
 func (h statusRoutes) ids(p volumePage) (ids []blob.VolumeID, next blob.VolumeID) {
 	last := blob.VolumeID(math.MaxUint32)
@@ -67,6 +67,7 @@ func (h statusRoutes) ids(p volumePage) (ids []blob.VolumeID, next blob.VolumeID
 		ids = append(ids, v.ID)
 	}
 	ids = append(ids, h.Term.Tree.StrayIDs(p.from, last)...)
+	ids = append(ids, h.columnIDs(p.from, last)...)
 	slices.Sort(ids)
 	return slices.Compact(ids), next
 }
@@ -166,6 +167,7 @@ func (h statusRoutes) writeVolumes(w *jsonWriter, page volumePage, seaweed bool)
 // reportsAway reports the volumes that have no copy on any running server. It looks at ids, or at all volumes.
 func (h statusRoutes) reportsAway(ids []blob.VolumeID, all bool) (away []CopyReport) {
 	if all {
+		ids = h.columnIDs(1, math.MaxUint32)
 		for _, one := range h.Term.Tree.Troubled() {
 			ids = append(ids, one.ID)
 		}
@@ -173,6 +175,8 @@ func (h statusRoutes) reportsAway(ids []blob.VolumeID, all bool) (away []CopyRep
 	for _, id := range ids {
 		if v, ok := h.Term.Machine.Volume(id); ok && h.Term.Tree.TroubleOf(id) == topology.Away {
 			away = append(away, h.reportAway(v))
+		} else if !ok {
+			away = h.appendMissingColumn(away, id)
 		}
 	}
 	return away

@@ -87,7 +87,7 @@ func TestDrainNarrowsTheScheme(t *testing.T) {
 		t.Fatalf("%v\n%s", err, s)
 	}
 	s.wantWhole()
-	if _, _, scheme := s.leader.Redundancy.Census(func(*plan.Facts) {}); scheme.String() != "3+2" {
+	if _, _, scheme := s.leader.Redundancy.Census(func(*plan.Facts) {}, func(*plan.SetFacts) {}); scheme.String() != "3+2" {
 		t.Errorf("five disks get %s", scheme)
 	}
 	if err := s.drain(s.disks[0]); !errors.Is(err, node.ErrRefused) {

@@ -220,7 +220,7 @@ func (s *simStore) fillTo(data int64) {
 }
 
 func (s *simStore) space() *wire.Space {
-	_, free, _ := s.leader.Redundancy.Census(func(*plan.Facts) {})
+	_, free, _ := s.leader.Redundancy.Census(func(*plan.Facts) {}, func(*plan.SetFacts) {})
 	return free
 }
 

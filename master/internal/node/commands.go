@@ -28,6 +28,9 @@ func (n *Node) MastersLacking(kind int) (lacking []string) {
 	if kind <= state.MachineKind && n.Machine.View().NamesMachines() {
 		return nil
 	}
+	if kind <= state.SetsKind && n.Machine.View().SetCount() > 0 {
+		return nil
+	}
 	for _, member := range n.Store.Members() {
 		if member.ID != n.Cfg.Address && n.knowledge.of(member.ID, n.AskCommands) < kind {
 			lacking = append(lacking, member.ID)

@@ -31,6 +31,7 @@ type Server struct {
 	Machine          string // within the rack; "" for a machine of its own
 	Presence         Presence
 	Codes            bool // it can hold shards
+	Columns          bool // it can hold columns
 	Outdated         bool // it lacks wire.Shards.Feeds
 	Draining         bool
 	Paused           bool // its drain would be refused now

@@ -37,7 +37,7 @@ type drainCheck struct {
 // CheckDrain rehearses the repairs and then the drains of some units. It returns ErrNoSpace or ErrRefused unless all pieces on the draining
 // servers fit elsewhere, if necessary with narrower schemes. A drain that has begun needs no margin, so that it does not pause at once.
 // Paused drains are left out. failed has the servers whose drains can't finish.
-func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) (failed map[state.ServerID]bool, err error) {
+func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Facts], begun bool) (failed map[state.ServerID]bool, err error) {
 	check := drainCheck{failed: map[state.ServerID]bool{}, narrows: map[state.ServerID]bool{}}
 	for _, f := range units {
 		copies, shards := f.groups(nil)
@@ -48,6 +48,12 @@ func (c *Cluster) CheckDrain(units []*Facts, all iter.Seq[*Facts], begun bool) (
 				}
 			}
 		}
+	}
+	for _, f := range sets {
+		f.rehearseRepairs()
+	}
+	for _, f := range sets {
+		check.drainSet(f)
 	}
 	for _, f := range units {
 		check.drain(f)

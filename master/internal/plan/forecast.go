@@ -103,7 +103,7 @@ func (u *future) foresee(c *Cluster, all iter.Seq[*Facts]) {
 
 // Census returns what all volumes survive, and how much more data the store takes. The first is nil unless a server names its machine.
 // The second is nil while the leader does not know all copies and shards.
-func (c *Cluster) Census(all iter.Seq[*Facts]) (survival *wire.Survival, _ *wire.Space) {
+func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (survival *wire.Survival, _ *wire.Space) {
 	now, damaged := &future{from: c.Default, to: c.Default}, &future{from: c.Default, to: c.Default}
 	if now.open(c); c.Losses > 0 && !c.Depleted && len(c.Servers) > 0 {
 		damaged.lost = slices.MaxFunc(c.Servers, func(a, b *Server) int { return cmp.Compare(a.totalBytes(), b.totalBytes()) }).Name
@@ -118,6 +118,15 @@ func (c *Cluster) Census(all iter.Seq[*Facts]) (survival *wire.Survival, _ *wire
 		}
 		if survival != nil {
 			f.countSurvival(survival)
+		}
+	}
+	for f := range sets {
+		if now.countSet(f); damaged.lost != "" {
+			damaged.countSet(f)
+		}
+		if survival != nil {
+			machines, disks := f.survives()
+			countMargins(survival, machines, disks)
 		}
 	}
 	if c.Blind {

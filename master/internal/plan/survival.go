@@ -61,7 +61,13 @@ func (g *group) margins(counts func(i int) bool) (machines, disks int) {
 func (f *Facts) countSurvival(s *wire.Survival) {
 	if machines, disks := f.survives(); disks < 0 && f.entersEpoch() {
 		s.Partial = true
-	} else if disks < 0 {
+	} else {
+		countMargins(s, machines, disks)
+	}
+}
+
+func countMargins(s *wire.Survival, machines, disks int) {
+	if disks < 0 {
 		s.Unreadable++
 	} else {
 		s.Machines, s.Disks = counted(s.Machines, machines), counted(s.Disks, disks)

@@ -55,6 +55,6 @@ func (c *Cluster) schemesFor(p blob.Placement) []state.Scheme {
 	if c.Flag.Mode == state.Named {
 		schemes = []state.Scheme{c.Flag.Scheme}
 	}
-	f := &Facts{Cluster: c, Volume: &state.Volume{Layout: state.Layout{Placement: p}}}
+	f := c.placer(p, nil)
 	return slices.DeleteFunc(schemes, func(s state.Scheme) bool { return s.Parity < p.Copies()-1 || f.outgrown(s) })
 }

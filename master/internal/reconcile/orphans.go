@@ -25,7 +25,7 @@ func (rc *Controller) Adopt(hb *wire.Heartbeat) error {
 	for i := range hb.Volumes {
 		info := &hb.Volumes[i]
 		id := blob.VolumeID(info.ID)
-		if _, known := rc.term.Machine.Volume(id); known || id > state.MaxAdopted {
+		if _, known := rc.term.VolumeOrColumn(id); known || info.Column.Set != 0 || id > state.MaxAdopted {
 			continue
 		}
 		if view == nil {

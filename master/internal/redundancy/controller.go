@@ -1,6 +1,7 @@
 package redundancy
 
 import (
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -16,8 +17,10 @@ import (
 
 // Controller is the runner of one term.
 type Controller struct {
-	Freeing Freeing
-	Drains  Drains
+	Freeing  Freeing
+	Drains   Drains
+	Sets     Sets
+	Openings Openings
 
 	term         *term.Term
 	recovery     *recovery.Controller
@@ -57,6 +60,9 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 		}
 	}
 	c.Freeing.now, c.Drains.c, c.balancer.c = t.Now, c, c
+	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, last: &plan.Cluster{}}
+	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}
+	c.Openings.creations.Jobs, c.Openings.probes.Jobs = &t.Jobs, &t.Jobs
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })
 	return c
 }
@@ -76,7 +82,7 @@ const maxDecisions = 512
 func (c *Controller) round(pulse bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	heard := c.news.take() // before the survey, which so shows all that these news rest on
+	heard, heardSets := c.news.take(), c.Sets.news.take() // before the survey, which so shows all that these news rest on
 	servers := c.survey()
 	servers.Load = &c.load
 	for _, id := range c.examinees(servers, heard, pulse) {
@@ -89,13 +95,15 @@ func (c *Controller) round(pulse bool) {
 		}
 	}
 	slices.SortFunc(ready, func(a, b *unit) int { return slices.Compare(a.urgency[:], b.urgency[:]) })
-	left := maxDecisions
+	left, sets := maxDecisions, c.Sets.review(servers, heardSets, pulse)
 	for _, u := range ready {
+		sets = c.Sets.advance(servers, sets, u.urgency[0])
 		if left > 0 && c.mayAdvance(servers, u) { // the steps before may have taken the capacity, or the last turn
 			c.advance(servers, u.id)
 			left--
 		}
 	}
+	c.Sets.advance(servers, sets, math.MaxInt64)
 	c.noteSpace(servers)
 	c.balancer.mark(servers)
 	if left == 0 || len(c.agenda.stale) > 0 {

@@ -91,7 +91,7 @@ func held(view *state.View, names []state.ServerID) idSet {
 // check rehearses the drain of some servers, together with the repairs and the drains that run.
 func (d *Drains) check(names []state.ServerID, begun bool) (failed map[state.ServerID]bool, _ error) {
 	c, view := d.c, d.c.term.Machine.View()
-	if len(held(view, names)) == 0 {
+	if len(held(view, names)) == 0 && !slices.ContainsFunc(names, func(name state.ServerID) bool { return view.ColumnCountOn(name) > 0 }) {
 		return nil, nil
 	}
 	servers, ids := c.look().Rehearse(), held(view, slices.Concat(names, view.Draining()))
@@ -109,7 +109,11 @@ func (d *Drains) check(names []state.ServerID, begun bool) (failed map[state.Ser
 			units = append(units, f)
 		}
 	}
-	return servers.CheckDrain(units, c.everything(servers), begun)
+	sets := slices.Collect(c.Sets.all(servers))
+	for _, f := range sets {
+		f.Claims = nil // as in forRehearsal
+	}
+	return servers.CheckDrain(units, sets, c.everything(servers), begun)
 }
 
 var drainPaused = outage.Kind{Began: "the drain is paused", Over: "the drain is no longer paused"}
@@ -180,6 +184,7 @@ func (d *Drains) Report(names []state.ServerID) DrainReport {
 			}
 		}
 	})
+	c.Sets.reportDrain(names, &r, left)
 	slices.SortFunc(r.Stuck, func(a, b client.StuckVolume) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
 	r.Left, r.Stuck = len(left), r.Stuck[:min(len(r.Stuck), maxStuck)]
 	return r

@@ -44,13 +44,15 @@ func (n *news) take() (ids idSet) {
 }
 
 // touch asks for a round that examines some units.
-func (c *Controller) touch(ids ...blob.VolumeID) {
-	c.news.mu.Lock()
-	defer c.news.mu.Unlock()
+func (c *Controller) touch(ids ...blob.VolumeID) { c.news.add(ids...) }
+
+func (n *news) add(ids ...blob.VolumeID) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	for _, id := range ids {
-		c.news.ids.put(id, true)
+		n.ids.put(id, true)
 	}
-	async.Kick(c.news.due)
+	async.Kick(n.due)
 }
 
 // NoteRecords follows each change of the records.
@@ -69,6 +71,7 @@ func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	if !hb.Leaving && hb.Shards != 0 {
 		c.inventory.hear(state.ServerID(hb.URL), hb.Shards)
 	}
+	c.Sets.noteHeartbeat(hb)
 	policy, _ := c.term.ErasurePolicy()
 	// On a disk that is nearly full, an encoding can't wait for the sweep.
 	hurries := policy.Encodes() && c.term.FreeOf(hb.Disks).Tight()

@@ -3,6 +3,7 @@ package redundancy
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -49,9 +50,10 @@ func (u *unit) backlog(kind wire.WorkKind) (sum plan.Backlog) {
 type Summary struct {
 	Work      map[wire.WorkKind]wire.Work // without rates. A drain has no bytes here, because the servers report them
 	Transfers []Progress                  // by volume
-	Degraded  []blob.VolumeID             // volumes that lack shards, or records which an orphan replica has
+	Degraded  []blob.VolumeID             // volumes that lack shards, or records which an orphan replica has, and sets that lack columns
+	Unchecked bool                        // see plan.SetOutlook
 
-	MissingShards int // or damaged
+	MissingShards int // or damaged; columns count too
 	Unreadable    int // volumes that have too few shards for some of their blobs
 	Behind        int // volumes that lack records which an orphan replica has
 	Unproven      int // orphan replicas that no volume needs, and that only an operator removes
@@ -71,8 +73,8 @@ func (c *Controller) Summary() Summary {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for id, u := range c.units {
-		for _, b := range u.outlook.Backlog {
+	add := func(id blob.VolumeID, backlog []plan.Backlog) {
+		for _, b := range backlog {
 			sum := &sums[slices.Index(kinds[:], b.Kind)]
 			if sum.LeftBytes += b.Bytes; b.Stuck == "" {
 				sum.advances = true
@@ -80,6 +82,13 @@ func (c *Controller) Summary() Summary {
 				sum.first, sum.Stuck = id, fmt.Sprintf("volume %d waits: %s", id, b.Stuck)
 			}
 		}
+	}
+	for first, u := range c.Sets.units {
+		add(first, u.outlook.Backlog)
+		s.countSet(u)
+	}
+	for id, u := range c.units {
+		add(id, u.outlook.Backlog)
 		if s.count(u); u.memory.Transfer.IsOpen() {
 			s.Transfers = append(s.Transfers, c.progressOf(u))
 		}
@@ -125,6 +134,10 @@ func (c *Controller) Diagnose(id blob.VolumeID) (d wire.Diagnosis) {
 
 // Doing says what is being done about the members of a volume, "" if there is nothing to do.
 func (c *Controller) Doing(id blob.VolumeID) string {
+	if c.term.Machine.View().SetOf(id) != nil {
+		_, doing := c.Sets.Diagnose(id)
+		return doing
+	}
 	u := c.peek(id)
 	_, lacking := c.term.Records.LackingSince(id)
 	switch wait := u.outlook.DelayedSince.Add(c.term.Cfg.RepairDelay).Sub(c.term.Now()).Round(time.Second); {
@@ -187,10 +200,11 @@ func (c *Controller) RepairAll(reasonOf func(*state.Volume) string) client.Backl
 			ids = append(ids, one.ID)
 		}
 	}
-	return c.backlog(ids, func(id blob.VolumeID, u *unit) string {
+	stuckSets := c.Sets.repairs()
+	return c.backlog(append(ids, slices.Sorted(maps.Keys(stuckSets))...), func(id blob.VolumeID, u *unit) string {
 		if v, ok := t.Machine.Volume(id); ok && t.Tree.TroubleOf(id) == topology.Away {
 			return reasonOf(v)
 		}
-		return plan.WithRemedy(u.outlook.RepairStuck)
+		return cmp.Or(stuckSets[id], plan.WithRemedy(u.outlook.RepairStuck))
 	})
 }

@@ -57,11 +57,13 @@ func (c *Controller) describe(f *plan.Facts, blind bool) client.ErasureVolume {
 	return one
 }
 
-// Census is plan.Cluster.Census, with the scheme that new volumes get in the end. visit shares its pass over all volumes in use.
-func (c *Controller) Census(visit func(*plan.Facts)) (*wire.Survival, *wire.Space, state.Scheme) {
+// Census is plan.Cluster.Census, with the scheme that new volumes get in the end. The visitors share its pass over all volumes and sets in use.
+func (c *Controller) Census(visit func(*plan.Facts), visitSet func(*plan.SetFacts)) (*wire.Survival, *wire.Space, state.Scheme) {
 	servers := c.look()
 	survival, free := servers.Census(func(yield func(*plan.Facts) bool) {
 		c.everything(servers)(func(f *plan.Facts) bool { visit(f); return yield(f) })
+	}, func(yield func(*plan.SetFacts) bool) {
+		c.Sets.all(servers)(func(f *plan.SetFacts) bool { visitSet(f); return yield(f) })
 	})
 	return survival, free, servers.FinalScheme()
 }

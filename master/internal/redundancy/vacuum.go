@@ -37,6 +37,9 @@ func (c *Controller) Vacuum(at compaction.Volume) error {
 func (c *Controller) admitVacuum(id blob.VolumeID) (end func(error), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if set := c.term.Machine.View().SetOf(id); set != nil {
+		return func(error) {}, c.Sets.admitVacuum(set, id)
+	}
 	defer c.touch(id)
 	f, u := c.gather(c.survey(), id), c.unitOf(id)
 	record := f.Volume.Coding()

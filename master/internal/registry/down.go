@@ -49,6 +49,7 @@ func (rg *Controller) Down() (servers []DownServer) {
 // member: a primary excludes the server long before there is a new copy.
 func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence) (volumes int, missed bool) {
 	view := rg.term.Machine.View()
+	volumes = view.ColumnCountOn(server)
 	for v := range view.VolumesOn(server) {
 		if v.State != state.Deleting {
 			volumes++

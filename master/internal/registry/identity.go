@@ -141,7 +141,7 @@ func (rg *Controller) holdsOnRecord(hb *wire.Heartbeat) (n int) {
 		return 0
 	}
 	for i := range hb.Volumes {
-		v, ok := rg.term.Machine.Volume(blob.VolumeID(hb.Volumes[i].ID))
+		v, ok := rg.term.VolumeOrColumn(blob.VolumeID(hb.Volumes[i].ID))
 		if ok && slices.Contains(v.Members, state.ServerID(hb.URL)) {
 			n++
 		}

@@ -136,7 +136,7 @@ func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
 	switch {
 	case answered && who.Identity != "" && who.Identity == hb.Identity && who.Incarnation != hb.Incarnation:
 		return copied{of: before}
-	case rival && rg.term.Machine.View().VolumeCountOn(state.ServerID(hb.URL)) >= 2*rg.holdsOnRecord(hb):
+	case rival && rg.term.Machine.View().VolumeCountOn(state.ServerID(hb.URL))+rg.term.Machine.View().ColumnCountOn(state.ServerID(hb.URL)) >= 2*rg.holdsOnRecord(hb):
 		// Two servers have started under one address. The server that holds most of what is on record keeps the name.
 		return otherName(hb, at, before)
 	case rival, answered, refused, before == state.Nowhere, !rg.term.Tree.Serves(hb.URL):

@@ -26,7 +26,7 @@ func (c *Controller) Protect(locked *wire.LockedVolumes) error {
 	var locks []wire.LockedCollection
 	for _, id := range locked.Volumes {
 		// The default collection can't be deleted. Nothing is left to protect of a volume that is gone.
-		if v, ok := c.term.Machine.Volume(blob.VolumeID(id)); ok && v.Collection != "" && v.State != state.Deleting {
+		if v, ok := c.term.VolumeOrColumn(blob.VolumeID(id)); ok && v.Collection != "" && v.State != state.Deleting {
 			locks = append(locks, wire.LockedCollection{Collection: v.Collection, Bucket: locked.Bucket})
 		}
 	}

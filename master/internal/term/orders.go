@@ -26,6 +26,16 @@ func (t *Term) CreateCopy(server string, order wire.CreateVolume, info *wire.Vol
 	return t.Order(server, wire.PathVolumeCreate, order, info)
 }
 
+// OrderColumn sends a command for a column. A rebuild creates a column, so it waits as CreateCopy does.
+func (t *Term) OrderColumn(server string, order *wire.ColumnCommand, status *wire.ColumnStatus) error {
+	if order.Step == wire.StepRebuild {
+		if err := t.Newcomers.await(server); err != nil {
+			return err
+		}
+	}
+	return t.Order(server, wire.PathColumn, order, status)
+}
+
 // DeleteCopy tells a server to delete its copy of a volume. A missing copy counts as deleted.
 func (t *Term) DeleteCopy(server string, id blob.VolumeID, collection string) error {
 	err := t.Order(server, wire.PathVolumeDelete, wire.DeleteVolume{ID: uint32(id), Collection: collection}, nil)

@@ -32,7 +32,9 @@ func (r *Records) Sync(ids ...blob.VolumeID) {
 			delete(r.unsettled, id)
 			delete(r.lacking, id)
 			delete(r.changing, id)
-			r.term.Tree.Unbind(id)
+			if r.term.Machine.View().SetOf(id) == nil {
+				r.term.Tree.Unbind(id)
+			}
 			continue
 		}
 		if node.Served(v) {

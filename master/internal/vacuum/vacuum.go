@@ -77,8 +77,8 @@ func (vc *Controller) garbage(over term.Walk) (all []compaction.Volume) {
 	over(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
 			info := &s.Volumes[i]
-			v, ok := vc.term.Machine.Volume(blob.VolumeID(info.ID))
-			if !ok || !node.Served(v) || string(v.Primary) != s.Name {
+			v, ok := vc.term.VolumeOrColumn(blob.VolumeID(info.ID))
+			if !ok || !node.Served(v) || string(v.Primary) != s.Name || info.Column.Set != 0 && info.Column.Epoch != v.Epoch {
 				continue
 			}
 			if at := compaction.Of(vc.term, v, info); at.DeletedBytes > 0 || at.Lags {

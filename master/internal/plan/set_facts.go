@@ -1,0 +1,178 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// SetFacts is all that a decision on one set depends on.
+type SetFacts struct {
+	*Cluster
+	First   blob.VolumeID
+	Set     *state.Set        // nil if there is no record
+	Removed bool              // there was a record
+	Reports []topology.Column // of servers that are up
+	Memory  SetMemory
+	Claims  space.Claims // of all running jobs
+}
+
+// SetMemory is what the leader remembers of a set. Its loss only repeats work.
+type SetMemory struct {
+	compared map[int]comparison // by position
+	avoid    []state.ServerID   // servers on which a rebuild has failed
+}
+
+// A comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.
+type comparison struct {
+	among   []appearance
+	at      time.Time
+	covered []wire.ColumnSource
+}
+
+// An appearance is a column in one life of its server.
+type appearance struct {
+	id                 uint32
+	server             string
+	epoch, incarnation uint64
+	doubts             int
+}
+
+func (f *SetFacts) appearances() []appearance {
+	all := make([]appearance, len(f.Reports))
+	for i := range f.Reports {
+		r := &f.Reports[i]
+		all[i] = appearance{r.ID, r.Server, r.Column.Epoch, r.Incarnation, r.Doubts}
+	}
+	return all
+}
+
+// Note takes in the result of a step that was decided on some facts.
+func (m *SetMemory) Note(f *SetFacts, s *SetStep, status *wire.ColumnStatus, err error) {
+	switch {
+	case s.Action == RebuildColumn && err != nil && slices.Contains(m.avoid, s.Server): // all places have failed, so they take turns
+		m.avoid = []state.ServerID{s.Server}
+	case s.Action == RebuildColumn && err != nil:
+		m.avoid = append(m.avoid, s.Server)
+	case s.Action == CompleteColumn && err == nil:
+		if m.compared == nil {
+			m.compared = map[int]comparison{}
+		}
+		m.compared[s.Position] = comparison{f.appearances(), f.Now, status.Covered}
+	}
+}
+
+func (f *SetFacts) find(position int, server state.ServerID, epoch uint64) *topology.Column {
+	for i := range f.Reports {
+		if r := &f.Reports[i]; f.isAt(r, position) && r.Server == string(server) && r.Column.Epoch == epoch {
+			return r
+		}
+	}
+	return nil
+}
+
+func (f *SetFacts) isAt(r *topology.Column, position int) bool {
+	return r.ID == uint32(f.Set.VolumeID(position)) && r.Column.Set == f.Set.ID
+}
+
+// Recorded returns the report of the column that is on record, or nil.
+func (f *SetFacts) Recorded(position int) *topology.Column {
+	return f.find(position, f.Set.Columns[position].Holder, f.Set.Columns[position].Epoch)
+}
+
+// rebuilt returns the report of the column that is promised to follow the recorded column, or nil.
+func (f *SetFacts) rebuilt(position int) *topology.Column {
+	return f.find(position, f.Set.Columns[position].Target, f.Set.Columns[position].Promised)
+}
+
+// formers returns the other columns at a position. None of them is ever recorded, unless the records are older than it is.
+func (f *SetFacts) formers(position int) (all []*topology.Column) {
+	for i := range f.Reports {
+		if r := &f.Reports[i]; f.isAt(r, position) && r != f.Recorded(position) && r != f.rebuilt(position) {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
+func (f *SetFacts) holder(position int) *Server { return f.Server(f.Set.Columns[position].Holder) }
+
+// unwritable has the causes for which a column can't even change its phase.
+const unwritable = wire.ReadOnlyDisk | wire.ReadOnlyFiles
+
+// condition calls a column damaged only if it takes no more writes. Any other column repairs its fragments by itself.
+func (f *SetFacts) condition(position int) condition {
+	switch on, r := f.holder(position), f.Recorded(position); {
+	case r != nil && r.Causes().Has(unwritable|wire.ReadOnlyAnyDamage):
+		return damaged
+	case r != nil:
+		return intact
+	case on.Up && on.Presence < Unknown:
+		return unlisted
+	case on.Presence == Away && !on.Draining:
+		return absent
+	}
+	return lost
+}
+
+// hasGaps reports whether a column is known to lack fragments.
+func hasGaps(r *topology.Column) bool { return r.Gaps.Lacking > 0 || r.Short }
+
+// isUnchecked reports whether a column may have come back with older files.
+func (f *SetFacts) isUnchecked(position int) bool {
+	r := f.Recorded(position)
+	return r != nil && (r.Doubts > 0 || r.Incarnation != f.Set.Columns[position].Checked)
+}
+
+// isSound reports whether a column is known to have all its fragments.
+func (f *SetFacts) isSound(position int) bool {
+	return f.condition(position) == intact && !hasGaps(f.Recorded(position)) && !f.isUnchecked(position)
+}
+
+func (f *SetFacts) count(is func(position int) bool) (n int) {
+	for position := range f.Set.Columns {
+		if is(position) {
+			n++
+		}
+	}
+	return n
+}
+
+func (f *SetFacts) isReported(position int) bool { return f.Recorded(position) != nil }
+
+func (f *SetFacts) holdsFragments() bool {
+	return slices.ContainsFunc(f.Reports, func(r topology.Column) bool { return r.FileCount > 0 })
+}
+
+// ColumnBytes returns the space that another column needs.
+func (f *SetFacts) ColumnBytes() (most int64) {
+	for i := range f.Reports {
+		r := &f.Reports[i]
+		most = max(most, int64(r.SizeBytes-min(r.SizeBytes, r.DeletedByteCount)))
+	}
+	return most
+}
+
+// survives is Facts.survives for the worst stripe. Reports only count the gaps of each column, so all gaps are taken to be in one stripe.
+// But a stripe is called unreadable only if that is certain.
+func (f *SetFacts) survives() (machines, disks int) {
+	g := group{need: f.Set.Scheme.Data, pieces: make([]piece, len(f.Set.Columns))}
+	for position := range g.pieces {
+		g.pieces[position].on = f.holder(position)
+	}
+	machines, disks = g.margins(func(i int) bool {
+		return f.condition(i) == unlisted || f.condition(i) == intact && !hasGaps(f.Recorded(i))
+	})
+	if disks < 0 {
+		there := f.count(func(i int) bool { return f.condition(i) < absent })
+		if lacks := f.count(func(i int) bool { return f.isReported(i) && f.Recorded(i).Gaps.Lacking > 0 }); there-min(lacks, 1) >= g.need {
+			return 0, 0
+		}
+	}
+	return machines, disks
+}

@@ -1,0 +1,216 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// ErrNoStripes says that the policy or the size of the cluster asks for copies. That is no trouble.
+var ErrNoStripes = errors.New("no scheme applies")
+
+// A SetWish is what the writers of stripes ask for.
+type SetWish struct {
+	Collection string
+	Placement  blob.Placement
+}
+
+// placer returns the facts of a volume without pieces. So columns are placed by the same functions as shards.
+func (c *Cluster) placer(p blob.Placement, avoid []state.ServerID) *Facts {
+	return &Facts{Cluster: c, Volume: &state.Volume{Layout: state.Layout{Placement: p}}, Memory: Memory{avoid: avoid}}
+}
+
+func (w SetWish) policy(c *Cluster) (p state.Policy, recorded bool) {
+	return c.PolicyOf(&state.Volume{Layout: state.Layout{Collection: w.Collection}})
+}
+
+// spread returns the holders for a scheme among the servers that suit, or nil.
+func (w SetWish) spread(c *Cluster, scheme state.Scheme, avoid []state.ServerID, suits func(*Server) bool) []state.ServerID {
+	f := c.placer(w.Placement, avoid)
+	left := slices.DeleteFunc(slices.Clone(c.Servers), func(s *Server) bool { return s.Draining || !suits(s) })
+	for len(left) >= scheme.Shards() {
+		center := f.best(left, nil, false, suits).DataCenter
+		near := func(s *Server) bool { return w.Placement.DataCenters > 0 || s.DataCenter == center }
+		if holders := f.spread(scheme, slices.DeleteFunc(slices.Clone(left), func(s *Server) bool { return !near(s) }), false); holders != nil {
+			return holders
+		}
+		left = slices.DeleteFunc(left, near)
+	}
+	return nil
+}
+
+// scheme returns the scheme of a new set. Servers count even if they are down or full: a narrower set would cost space for ever, and
+// copies are encoded later. last is the scheme of the newest set.
+func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
+	policy, _ := w.policy(c)
+	schemes := c.autoSchemesFor(w.Placement)
+	if policy.Mode == state.Named {
+		schemes = []state.Scheme{policy.Scheme}
+	}
+	for i, scheme := range slices.DeleteFunc(schemes, c.placer(w.Placement, nil).outgrown) {
+		switch {
+		case !policy.Encodes() || w.spread(c, scheme, nil, func(*Server) bool { return true }) == nil:
+		case c.Depleted && i > 0 && scheme != last: // the missing disks may not be on record
+			return scheme, errors.New("a disk or a volume server is missing")
+		default:
+			return scheme, nil
+		}
+	}
+	return state.Scheme{}, ErrNoStripes
+}
+
+// takesColumn reports whether a server can create a column now, if it has the space.
+func takesColumn(s *Server) bool {
+	return s.Presence >= Unknown && s.Columns && !s.Draining && s.FreeSlots > 0
+}
+
+// WantedSets returns how many sets of a scheme take the stripes of one wish at a time.
+func WantedSets(c *Cluster, scheme state.Scheme) int { return max(c.Disks/scheme.Shards(), 1) }
+
+// NewSet returns the record of another set beside all others, without its ids. Otherwise it says why writers have to store copies.
+func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claims) (*state.Set, error) {
+	if c.Blind || c.Growing {
+		return nil, ErrNoStripes
+	}
+	var last state.Scheme
+	var busy []state.ServerID
+	open, parities := 0, map[state.ServerID]int{}
+	for s := range all {
+		for _, column := range s.Columns[s.Scheme.Data:] {
+			parities[column.Holder]++
+		}
+		if s.Placement == w.Placement {
+			last = s.Scheme
+		}
+		if s.State != state.ReadOnly && (SetWish{s.Collection, s.Placement}) == w {
+			open, busy = open+1, append(busy, s.Holders()...)
+		}
+	}
+	scheme, err := w.scheme(c, last)
+	if err != nil {
+		return nil, err
+	}
+	// A set stays open while a holder is down, and is used again afterwards. So disks that come and go leave only a few sets.
+	if open > 2*WantedSets(c, scheme) {
+		return nil, errors.New("several disks are down or full")
+	}
+	holders := w.spread(c, scheme, busy, func(s *Server) bool {
+		return takesColumn(s) && s.Free.With(claims[string(s.Name)]).Takes(s.Free.Volume/shareOfFullSize)
+	})
+	if holders == nil {
+		return nil, fmt.Errorf("%s needs %d disks that are up and upgraded, with free space and a free slot", scheme, scheme.Shards())
+	}
+	// Reads leave parity alone, so it goes to the disks that have the least of it.
+	slices.SortStableFunc(holders, func(a, b state.ServerID) int { return cmp.Compare(parities[b], parities[a]) })
+	set := &state.Set{Collection: w.Collection, Placement: w.Placement, Scheme: scheme, State: state.Creating}
+	for _, holder := range holders {
+		set.Columns = append(set.Columns, state.Column{Holder: holder, Epoch: 1, Promised: 1})
+	}
+	return set, nil
+}
+
+// Opened returns the record that ends the creation of a set, or nil unless all columns are reported.
+func (f *SetFacts) Opened() *state.Set {
+	next := f.Set.In(state.Writable)
+	for position, c := range f.Set.Columns {
+		if !f.isReported(position) {
+			return nil
+		}
+		c.Checked = f.Recorded(position).Incarnation
+		next = next.With(position, c)
+	}
+	return next
+}
+
+// breaksPolicy reports whether the collection's policy would not give this set. See PolicyOf for recorded.
+func (f *SetFacts) breaksPolicy() (breaks, recorded bool) {
+	policy, recorded := SetWish{Collection: f.Set.Collection}.policy(f.Cluster)
+	return !policy.Encodes() || policy.Mode == state.Named && policy.Scheme != f.Set.Scheme, recorded
+}
+
+// isSpent reports whether a column will never take a put again.
+func (f *SetFacts) isSpent(position int) bool {
+	r := f.Recorded(position)
+	return r != nil && (r.Column.Phase != wire.ColumnOpen || r.SizeBytes >= f.SizeLimitBytes || r.Causes().Has(wire.ReadOnlyFull))
+}
+
+func (f *SetFacts) free(s *Server) space.Free { return s.Free.With(f.Claims[string(s.Name)]) }
+
+// Assignable reports whether all columns take puts, and are as far apart as the writers have asked.
+func (f *SetFacts) Assignable() bool {
+	refuses := func(position int) bool {
+		r, on := f.Recorded(position), f.holder(position)
+		return r == nil || r.ReadOnly || f.isSpent(position) || on.Draining || !f.free(on).Takes(1)
+	}
+	breaks, _ := f.breaksPolicy()
+	return f.Set.State == state.Writable && !breaks && f.count(refuses) == 0 && f.excess(f.Set.Holders()) == 0
+}
+
+func (f *SetFacts) excess(holders []state.ServerID) int {
+	return f.excessUnder(f.Set.Placement, f.Set.Scheme, holders)
+}
+
+// placesFor returns the servers for the successor of a column that are equally good, apart from their space. With better, the set must then
+// keep the rule for machines, racks and data centers better than now.
+func (f *SetFacts) placesFor(position int, better bool) []*Server {
+	planned, own := f.Set.Holders(), f.Set.Columns[position]
+	for i, c := range f.Set.Columns {
+		if i != position {
+			planned[i] = cmp.Or(c.Target, c.Holder)
+		}
+	}
+	others, most := slices.Delete(slices.Clone(planned), position, position+1), f.excess(planned)
+	if better {
+		most--
+	}
+	hasOlder := func(s *Server) bool {
+		return s.Name == own.Holder && f.isReported(position) && !f.Recorded(position).Causes().Has(unwritable) ||
+			slices.ContainsFunc(f.formers(position), func(r *topology.Column) bool { return r.Server == string(s.Name) })
+	}
+	suits := func(s *Server) bool {
+		near := f.Set.Placement.DataCenters > 0 || slices.ContainsFunc(others, func(name state.ServerID) bool { return f.Server(name).DataCenter == s.DataCenter })
+		// A holder whose own column is being replaced counts too, because that rebuild may be given up.
+		taken := slices.Contains(others, s.Name) || s.Name != own.Holder && slices.Contains(f.Set.Holders(), s.Name)
+		hasSlot := takesColumn(s) || !s.Draining && s.Presence >= Unknown && (hasOlder(s) || s.Name == own.Target)
+		return near && !taken && hasSlot && f.excess(append(slices.Clip(others), s.Name)) <= most
+	}
+	p := f.placer(f.Set.Placement, f.Memory.avoid)
+	apart := p.ranking(others, false)
+	rank := func(a, b *Server) int {
+		return cmp.Or(firstIf(!p.Memory.Avoids(a.Name), !p.Memory.Avoids(b.Name)), firstIf(a.Name == own.Target, b.Name == own.Target),
+			firstIf(hasOlder(a), hasOlder(b)), firstIf(a.Name == own.Holder, b.Name == own.Holder), apart(a, b))
+	}
+	bytes := max(f.ColumnBytes(), 1)
+	for _, inReserve := range []bool{false, true} { // a repair uses the reserve of a disk only if no other disk has space
+		places := slices.DeleteFunc(slices.Clone(f.Servers), func(s *Server) bool {
+			free := f.free(s)
+			lends := inReserve && f.needsSuccessor(position) && (free.Lends(bytes) || (s.Name == own.Holder || hasOlder(s)) && free.Passes(bytes))
+			return !free.Takes(bytes) && !lends || !suits(s)
+		})
+		if len(places) > 0 {
+			slices.SortStableFunc(places, func(a, b *Server) int { return cmp.Or(rank(a, b), cmp.Compare(f.free(b).Final(), f.free(a).Final())) })
+			best := places[0]
+			return slices.DeleteFunc(places, func(s *Server) bool { return rank(s, best) > 0 })
+		}
+	}
+	return nil
+}
+
+// needsSuccessor reports whether a column has to be rebuilt. A column that a move has left in the phase ColumnFormer takes no deletes.
+func (f *SetFacts) needsSuccessor(position int) bool {
+	c := f.condition(position)
+	return c == lost || c == damaged || c == intact && f.Recorded(position).Column.Phase == wire.ColumnFormer
+}
+
+func (f *SetFacts) noPlace() string {
+	return fmt.Sprintf("large objects in stripes of %s need %d disks with free space, each with a volume server of its own, within the limits for "+
+		"machines, racks and data centers. Add or replace a disk", f.Set.Scheme, f.Set.Scheme.Shards())
+}

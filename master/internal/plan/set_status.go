@@ -1,0 +1,132 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"weed/internal/blob"
+	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+	"weed/topology"
+)
+
+// explain fills in the margin and the trouble. The reason names no volume, so that the sets on the same disks share it.
+func (d *setDecision) explain() {
+	_, d.Margin = d.survives()
+	for position, c := range d.Set.Columns {
+		switch is := d.condition(position); {
+		case is == unlisted || is == intact && !hasGaps(d.Recorded(position)):
+			d.Unchecked = d.Unchecked || d.isUnchecked(position)
+		case c.Holder == "":
+			d.Missing++
+		default:
+			d.Missing, d.Trouble.Servers = d.Missing+1, append(d.Trouble.Servers, d.holder(position).Address)
+		}
+	}
+	if d.Missing == 0 {
+		return
+	}
+	slices.Sort(d.Trouble.Servers)
+	where := "disks that have not reported"
+	if len(d.Trouble.Servers) > 0 {
+		where = strings.Join(d.Trouble.Servers, ", ")
+	}
+	d.Trouble.Kind, d.Trouble.Reason = wire.TroubleColumnMissing, fmt.Sprintf("large objects lack their pieces on %s, and are read from the other "+
+		"disks. The masters rebuild these pieces on a disk that can take them", where)
+	if d.Margin < 0 {
+		d.Trouble.Kind, d.Trouble.Reason = wire.TroubleStripesLost, fmt.Sprintf("large objects can't be read without their pieces on %s: bring back "+
+			"those disks or servers", where)
+	}
+}
+
+// countSet adds a set to the account. Columns do not follow the balance, so only their garbage and their repair change the free space.
+func (u *future) countSet(f *SetFacts) {
+	var whole, garbage []space.Piece
+	for i := range f.Reports {
+		r := &f.Reports[i]
+		whole, garbage = append(whole, space.Piece{Server: r.Server, Bytes: r.SizeBytes}), append(garbage, space.Piece{Server: r.Server, Bytes: r.DeletedByteCount})
+	}
+	leaves := func(position int) bool {
+		return !f.isReported(position) || !u.account.Has(string(f.Set.Columns[position].Holder))
+	}
+	if u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
+		u.account.Rewrite(uint64(f.ColumnBytes())*uint64(f.Set.Scheme.Data), whole)
+	} else {
+		u.account.Rewrite(0, garbage)
+	}
+}
+
+// rehearse places a column as if it had been rebuilt, and returns false if it has no place. A rehearsal owns the facts and their cluster.
+func (f *SetFacts) rehearse(position int) bool {
+	places, c := f.placesFor(position, false), f.Set.Columns[position]
+	if places == nil {
+		return false
+	}
+	to := places[0]
+	c.Target, to.FreeSlots, to.Free = to.Name, to.FreeSlots-1, to.Free.With(space.Claim{Takes: f.ColumnBytes()})
+	f.Set = f.Set.With(position, c)
+	return true
+}
+
+func (f *SetFacts) rehearseRepairs() {
+	for position := range f.Set.Columns {
+		if f.condition(position) >= damaged && !f.holder(position).Draining {
+			f.rehearse(position)
+		}
+	}
+}
+
+// drainSet is drain for a set. A set never gets a narrower scheme, but an empty set is deleted.
+func (check *drainCheck) drainSet(f *SetFacts) {
+	empty := !f.holdsFragments() && f.count(f.isSound) > f.Set.Scheme.Parity
+	for position := range f.Set.Columns {
+		on := f.holder(position)
+		if !on.Draining || on.Paused || empty {
+			continue
+		}
+		if check.volumes++; !slices.Contains(check.on, on.Address) {
+			check.on = append(check.on, on.Address)
+		}
+		if f.rehearse(position) {
+			continue
+		}
+		if check.homeless, check.failed[on.Name] = check.homeless+1, true; check.example == "" {
+			check.example, check.advice = fmt.Sprintf("volume %d", f.Set.VolumeID(position)), f.noPlace()
+		}
+	}
+}
+
+// CheckPlacement returns ErrRefused if a set has stripes that do not survive what another placement survives.
+func (f *SetFacts) CheckPlacement(p blob.Placement) error {
+	if f.excessUnder(p, f.Set.Scheme, f.Set.Holders()) == 0 || !f.holdsFragments() && f.count(f.isReported) > 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: large objects are stored in stripes of %s, such as in volume %d. These survive less than the replication %s, and can't "+
+		"be converted. Nothing was changed", node.ErrRefused, f.Set.Scheme, f.First, p)
+}
+
+// WhyNotLost returns nil if no stripe of a set can ever be read again. Otherwise it says what may still bring the stripes back.
+// brokenDisk is the kind of error for a disk that has to be given up first.
+func (f *SetFacts) WhyNotLost(brokenDisk error) error {
+	left := f.count(func(i int) bool { return f.isReported(i) || f.rebuilt(i) != nil || len(f.formers(i)) > 0 })
+	switch {
+	case f.Blind || f.Growing || f.Set.State == state.Creating:
+		return node.ErrCatchingUp
+	case left >= f.Set.Scheme.Data:
+		return fmt.Errorf("%d of the %d disks of its stripes are there, and %d are enough", left, len(f.Set.Columns), f.Set.Scheme.Data)
+	}
+	for position, c := range f.Set.Columns {
+		on := f.holder(position)
+		switch broken := topology.BrokenDisks(on.Disks); {
+		case c.Holder == "" || f.isReported(position):
+		case on.Presence < Unknown:
+			return fmt.Errorf("%s is down: start it, with an empty directory if its disks are lost", on.Address)
+		case len(broken) > 0:
+			return fmt.Errorf("the disk of %s on %s %s: %w", broken[0].Dir, on.Address, broken[0].Predicate(), brokenDisk)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,98 @@
+package redundancy
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/plan"
+	"weed/master/state"
+)
+
+// Diagnose says what is the matter with a set, and what is being done.
+func (s *Sets) Diagnose(first blob.VolumeID) (d wire.Diagnosis, doing string) {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	u := cmp.Or(s.units[first], &setUnit{})
+	switch stuck := u.stuck(wire.WorkRepair); {
+	case len(u.running) > 0:
+		doing = u.running[0].Doing
+	case stuck != "":
+		doing = "repair: not possible now: " + stuck
+	case len(u.outlook.Steps) > 0:
+		doing = "repair: waits for its turn"
+	case len(u.outlook.Backlog) > 0 && u.outlook.Missing > 0:
+		doing = fmt.Sprintf("repair: begins when the server has been down for %s", s.c.term.Cfg.RepairDelay)
+	}
+	return u.outlook.Trouble, doing
+}
+
+func (u *setUnit) stuck(kind wire.WorkKind) string {
+	for _, b := range u.outlook.Backlog {
+		if b.Kind == kind && b.Stuck != "" {
+			return b.Stuck
+		}
+	}
+	return ""
+}
+
+// repairs returns the sets that wait for a rebuild, each with the reason why that is stuck, or "".
+func (s *Sets) repairs() map[blob.VolumeID]string {
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	stuck := map[blob.VolumeID]string{}
+	for first, u := range s.units {
+		if u.outlook.Missing > 0 && len(u.outlook.Backlog) > 0 {
+			stuck[first] = u.stuck(wire.WorkRepair)
+		}
+	}
+	return stuck
+}
+
+func (s *Summary) countSet(u *setUnit) {
+	if s.Unchecked = s.Unchecked || u.outlook.Unchecked; u.outlook.Missing == 0 {
+		return
+	}
+	if s.Degraded, s.MissingShards = append(s.Degraded, u.first), s.MissingShards+u.outlook.Missing; u.outlook.Margin < 0 {
+		s.Unreadable++
+	}
+}
+
+// reportDrain adds the sets with a column on some servers to the progress of their drain. A column that has moved counts until it is deleted,
+// because it may have fragments that its successor lacks.
+func (s *Sets) reportDrain(names []state.ServerID, r *DrainReport, left idSet) {
+	for f := range s.all(nil) {
+		holders := f.Set.Holders()
+		for i := range f.Reports {
+			if !f.Reports[i].Causes().Has(wire.ReadOnlyDisk) {
+				holders = append(holders, state.ServerID(f.Reports[i].Server))
+			}
+		}
+		left.put(f.First, slices.ContainsFunc(holders, func(name state.ServerID) bool { return slices.Contains(names, name) }))
+	}
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	for first, u := range s.units {
+		_, here := left[first]
+		if why := cmp.Or(s.c.Drains.pauseOf(names), u.stuck(wire.WorkDrain), u.stuck(wire.WorkRepair), u.outlook.Trouble.Reason); here && len(u.running) > 0 {
+			r.Moving = append(r.Moving, Progress{VolumeID: first, From: r.Server, Doing: u.running[0].Doing})
+		} else if here && why != "" {
+			r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(first), Reason: why})
+		}
+	}
+}
+
+// admitVacuum returns ErrBusy for a column that is being replaced or compared. It needs Controller.mu.
+func (s *Sets) admitVacuum(set *state.Set, id blob.VolumeID) error {
+	position := int(id - set.First)
+	if set.Columns[position].Target != "" || slices.ContainsFunc(cmp.Or(s.units[set.First], &setUnit{}).running, func(step *plan.SetStep) bool {
+		return step.Need != nil && step.Position == position
+	}) {
+		return fmt.Errorf("volume %d %w: vacuum it again when its repair has ended", id, node.ErrBusy)
+	}
+	return nil
+}
