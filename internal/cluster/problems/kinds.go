@@ -48,6 +48,7 @@ const (
 	MasterUnfit         Kind = "master_unfit"
 	Settling            Kind = "settling"
 	MetadataDifferent   Kind = "metadata_different"
+	StripesUnverified   Kind = "stripes_unverified"
 	MetadataOneCopy     Kind = "metadata_one_copy"
 	MetadataOther       Kind = "metadata_other"
 	OneCopy             Kind = "one_copy"

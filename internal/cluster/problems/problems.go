@@ -136,6 +136,7 @@ var storeKinds = map[string]Kind{
 	wire.StoreDegraded:    MetadataDegraded,
 	wire.StoreSiteTrouble: MirrorTrouble,
 	wire.StoreOneCopy:     MetadataOneCopy,
+	wire.StoreUnverified:  StripesUnverified,
 	wire.StoreLostFiles:   FilesLost,
 }
 

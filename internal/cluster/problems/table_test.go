@@ -110,6 +110,7 @@ var faults = map[Kind]func(*store){
 	MasterUnfit:       func(s *store) { s.Members[0].Trouble = "has a full disk, at /m: free some space there" },
 	Settling:          func(s *store) { s.Settling = true },
 	MetadataDifferent: withWarning(wire.StoreDifferent, "7f (/f1), 8a (/f2)"),
+	StripesUnverified: withWarning(wire.StoreUnverified, "7f (/data/filer)"),
 	MetadataOneCopy:   withWarning(wire.StoreOneCopy, "7f (/data/filer)"),
 	MetadataOther:     withWarning("of_a_later_release", ""),
 	OneCopy:           func(s *store) { s.OneCopy = wire.Usage{Volumes: 7, Blobs: 1, Bytes: 900} },
