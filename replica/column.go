@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"weed/internal/blob"
@@ -104,10 +105,49 @@ func (v *Volume) Advance(phase wire.ColumnPhase) error {
 		return v.Unwritable()
 	}
 	return v.Exclusive(func(l *storage.Log) error {
+		l.Trim()
 		_ = l.Sync() // a failure marks the column as damaged, and such a column must still be closed to be replaced
 		return v.ChangeColumn(func(s *erasure.ColumnState) bool {
 			s.Phase = max(s.Phase, uint8(phase))
 			return true
 		})
 	})
+}
+
+// InstallColumn serves a finished draft in the place of old, which is nil if this server had no such volume when the rebuild began.
+func (s *Set) InstallColumn(id blob.VolumeID, draft *storage.Draft, old *Volume) (*Volume, error) {
+	defer s.lock(id)()
+	var replaced *storage.Volume
+	switch now, _ := s.Volume(id); {
+	case now != old:
+		return nil, fmt.Errorf("volume %d has changed on this server during its rebuild", id)
+	case old == nil:
+	case old.Disabled().Err() != nil: // its turn may be stuck, and its files stay
+		s.Evict(old)
+		s.call(func() { _ = old.Close() })
+	default:
+		old.Stop()
+		replaced = old.Volume
+	}
+	served, err := draft.Install(replaced)
+	if served == nil {
+		s.replace(func(all map[blob.VolumeID]*Volume) { delete(all, id) })
+		return nil, err
+	}
+	v := Serve(served)
+	s.replace(func(all map[blob.VolumeID]*Volume) { all[id] = v })
+	return v, err
+}
+
+// DiscardColumn deletes a volume if it is a column of a set in an epoch. The lock keeps a rebuilt column from taking its place in between.
+func (s *Set) DiscardColumn(id blob.VolumeID, set, epoch uint64) (found bool, err error) {
+	defer s.lock(id)()
+	v, ok := s.Volume(id)
+	switch {
+	case !ok || set == 0 || v.Column().Set != set || v.Column().Epoch != epoch:
+		return false, nil
+	case v.Disabled().Err() != nil: // its turn may be stuck
+		return true, v.Unwritable()
+	}
+	return true, s.delete(id, v.Collection())
 }

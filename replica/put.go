@@ -105,7 +105,7 @@ func (v *Volume) appendNext() bool {
 		return true
 	}
 
-	batch, from := v.queue[:batchLength(v.queue)], v.log.End()
+	batch, from := v.queue[:v.batchLength(v.queue)], v.log.End()
 	if err := v.log.Append(v.changesOf(batch), noPuts); err != nil {
 		// No other server has seen any of it, so it has not happened.
 		for _, op := range batch {
@@ -283,10 +283,16 @@ func (op *operation) release() {
 // spinning disk as much time as 5 MB do, so a batch has room for several whole chunks.
 const maxBatchBytes = 36 << 20
 
+// maxColumnBatchBytes is larger. An upload waits for all its columns, so a fragment that misses one column's batch holds up its whole stripe.
+const maxColumnBatchBytes = 2 * maxBatchBytes
+
 // batchLength returns how many of the operations go into one batch.
-func batchLength(ops []*operation) int {
-	n, bytes := 0, int64(0)
-	for n < len(ops) && n < storage.MaxBatch && (n == 0 || bytes+ops[n].Length() <= maxBatchBytes) {
+func (v *Volume) batchLength(ops []*operation) int {
+	n, bytes, most := 0, int64(0), int64(maxBatchBytes)
+	if v.ColumnState() != nil {
+		most = maxColumnBatchBytes
+	}
+	for n < len(ops) && n < storage.MaxBatch && (n == 0 || bytes+ops[n].Length() <= most) {
 		bytes += ops[n].Length()
 		n++
 	}

@@ -239,6 +239,10 @@ func (s *Set) Import(id blob.VolumeID, collection string, bytes uint64, write fu
 // Delete has a volume leave its group, and removes its files. Errors are those of storage.Store.Delete.
 func (s *Set) Delete(id blob.VolumeID, collection string) error {
 	defer s.lock(id)()
+	return s.delete(id, collection)
+}
+
+func (s *Set) delete(id blob.VolumeID, collection string) error {
 	v, ok := s.Volume(id)
 	if ok && v.Collection() == collection {
 		s.replace(func(m map[blob.VolumeID]*Volume) { delete(m, id) })

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
@@ -34,6 +35,18 @@ func (v *Volume) ChangeColumn(change func(*erasure.ColumnState) bool) error {
 	return v.changeMeta(func(m *meta) bool {
 		m.Column = new(*m.Column)
 		return change(m.Column)
+	})
+}
+
+// maxSkipped keeps `.meta` below maxMetaBytes.
+const maxSkipped = 32 << 10
+
+// SetSkipped stores the keys that a column lacks and must remember. all says that the list is complete, even if the last list was not.
+func (v *Volume) SetSkipped(keys []blob.Key, all bool) error {
+	return v.ChangeColumn(func(s *erasure.ColumnState) bool {
+		before := *s
+		s.Skipped, s.Unsure = slices.Clone(keys[:min(len(keys), maxSkipped)]), len(keys) > maxSkipped || s.Unsure && !all
+		return s.Unsure != before.Unsure || !slices.Equal(s.Skipped, before.Skipped)
 	})
 }
 

@@ -111,6 +111,7 @@ func (l *Listing) list(dir string) error {
 	}
 	for _, entry := range entries {
 		name := path.Join(dir, entry.Name())
+		l.dropDraft(name)
 		l.files = append(l.files, name)
 		base, ok := strings.CutSuffix(entry.Name(), ".dat")
 		if !ok || entry.IsDir() {

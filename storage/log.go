@@ -38,6 +38,7 @@ type Log struct {
 	lastNs uint64 // timestamp of the last record
 	uncut  bool   // bytes of a failed append are still in the file after end
 
+	extents extents
 	running record.Running // of the record that begins at whole, if another copy has sent a part of it
 	pending pending        // whole records that are not published
 
@@ -61,6 +62,9 @@ func (l *Log) Append(batch []*Change, noPuts error) error {
 	end := l.end
 	if err == nil {
 		end = l.accept(batch, noPuts)
+		if slices.ContainsFunc(l.accepted, func(c *Change) bool { return !c.Delete && !c.isRepair }) {
+			l.extents.grow(l.v, l.v.dat(), end)
+		}
 		if slices.ContainsFunc(l.accepted, func(c *Change) bool { return !c.Delete }) {
 			err = l.retryAppend(l.write)
 		} else {
@@ -160,6 +164,7 @@ func (v *Volume) Kept() json.RawMessage { return v.currentMeta().Replication }
 
 // close makes all durable and closes the index file.
 func (l *Log) close() error {
+	l.extents.trim(l.v.dat(), l.end)
 	err := l.cut()
 	if err == nil {
 		err = l.Sync()

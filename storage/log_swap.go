@@ -95,6 +95,7 @@ func (l *Log) install(s *Successor, published int64) error {
 	s.idx.CRCName = l.idx.CRCName
 	l.idx, l.end, l.uncut, s.phase = s.idx, s.end, false, installed
 	v.rows.Store(new(l.idx.File))
+	l.extents = extents{}
 	l.running = record.Running{} // its offsets are those of the old file
 	return err
 }

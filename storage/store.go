@@ -54,6 +54,7 @@ type directory struct {
 	open     atomic.Pointer[openDirectory] // nil while it is closed
 	use      atomic.Int32                  // a DirectoryUse
 	arriving int                           // volumes that are being created here; guarded by Store.choosing
+	drafts   sync.Map                      // has the id of each Draft here
 	keeping  sync.Mutex                    // held while a small file of the directory is replaced
 	// roomAt is the number of free bytes at which the disk, which had no room for an append, has room again; 0 if it
 	// has.

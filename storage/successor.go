@@ -28,6 +28,7 @@ type Successor struct {
 	content *content        // after it
 	buf     []byte          // not written yet
 	end     int64           // of the file, with buf
+	extents extents
 	phase   successorPhase
 	marked  int64            // see meta.Marked
 	behind  *vfs.WriteBehind // from WriteBehind to the first Sync
@@ -115,6 +116,9 @@ func (s *Successor) flush() error {
 	if err := s.v.files().Room(int64(len(s.buf))); err != nil {
 		return err
 	}
+	if s.phase == created {
+		s.extents.grow(s.v, s.idx.Dat, s.end)
+	}
 	_, err := s.idx.Dat.WriteAt(s.buf, s.end-int64(len(s.buf)))
 	if s.buf = s.buf[:0]; err == nil && s.behind != nil {
 		err = s.behind.Wrote(s.end)
@@ -143,6 +147,7 @@ func (s *Successor) Sync() error {
 	if s.behind != nil {
 		err, s.behind = errors.Join(err, s.behind.Finish(s.end)), nil
 	}
+	s.extents.trim(s.idx.Dat, s.end)
 	err = errors.Join(err, s.idx.Dat.Sync(), s.idx.Sync())
 	if err == nil && s.phase == created { // the names come before the decision that counts on them
 		s.phase, err = named, s.v.fs.SyncDir(path.Dir(s.v.base))

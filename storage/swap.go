@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"io/fs"
+	"strings"
 
 	"weed/internal/disk/vfs"
 )
@@ -41,11 +42,13 @@ func (f Files) Partial() Files {
 }
 
 // Swap replaces the files by the Partial ones, whose volume was closed.
-func (f Files) Swap() error {
+func (f Files) Swap() error { return f.swapFrom(partialSuffix) }
+
+func (f Files) swapFrom(suffix string) error {
 	if err := errors.Join(f.remove(".crc"), f.FS.SyncDir(f.Dir)); err != nil { // the new ones may have no `.crc`
 		return err
 	}
-	if err := vfs.Replace(f.FS, f.Base()+swapExtension, 0o640, []byte(partialSuffix+"\n")); err != nil {
+	if err := vfs.Replace(f.FS, f.Base()+swapExtension, 0o640, []byte(suffix+"\n")); err != nil {
 		return err
 	}
 	return f.FinishSwap()
@@ -58,11 +61,12 @@ func (f Files) FinishSwap() error {
 	if err != nil {
 		return ignoreMissing(err)
 	}
-	if string(text) != partialSuffix+"\n" {
+	suffix, complete := strings.CutSuffix(string(text), "\n")
+	if !complete || suffix != partialSuffix && suffix != draftSuffix {
 		return &CorruptError{Path: base + swapExtension, Offset: 0, Reason: "it does not say which files are to take the volume's place"}
 	}
 	for _, ext := range []string{".dat", ".idx", ".crc", ".meta"} {
-		if err := ignoreMissing(f.FS.Rename(base+ext+partialSuffix, base+ext)); err != nil {
+		if err := ignoreMissing(f.FS.Rename(base+ext+suffix, base+ext)); err != nil {
 			return err
 		}
 	}

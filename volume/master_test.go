@@ -22,6 +22,7 @@ type fakeMaster struct {
 	grown     chan struct{} // closed and replaced with every heartbeat
 	reply     func(wire.Heartbeat) (wire.HeartbeatReply, int)
 	locations map[string][]string // volume id -> holders
+	set       *wire.SetLocation   // of all volumes
 	lookups   int
 	older     bool // it does not know of servers that move
 	// knows are the incarnations that have told it everything since answer was called: it asks the others for that.
@@ -68,8 +69,12 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		id := r.URL.Query().Get("volumeId")
 		m.mu.Lock()
 		m.lookups++
-		holders := m.locations[id]
+		holders, set := m.locations[id], m.set
 		m.mu.Unlock()
+		if set != nil {
+			_ = json.NewEncoder(w).Encode(map[string]any{"set": set})
+			return
+		}
 		if len(holders) == 0 {
 			w.WriteHeader(http.StatusNotFound)
 			fmt.Fprintf(w, `{"volumeId":%q,"error":"not found"}`, id)

@@ -25,6 +25,7 @@ import (
 	"weed/storage"
 	"weed/volume/internal/adminapi"
 	"weed/volume/internal/blobapi"
+	"weed/volume/internal/columns"
 	"weed/volume/internal/core"
 	"weed/volume/internal/disks"
 	"weed/volume/internal/expiry"
@@ -33,6 +34,7 @@ import (
 	"weed/volume/internal/heartbeat"
 	"weed/volume/internal/scrub"
 	"weed/volume/internal/shards"
+	"weed/volume/internal/steps"
 	"weed/volume/internal/vacuum"
 	"weed/volume/report"
 )
@@ -58,6 +60,8 @@ type Server struct {
 	preparations *foreign.Preparations
 	network      *shards.Network
 	shards       *shards.Worker
+	columns      *columns.Worker
+	steps        *steps.Runner
 	catchUp      *catchUp
 	blobs        *blobapi.Handler
 	pages        map[string]adminapi.Page
@@ -121,7 +125,10 @@ func (s *Server) assemble() {
 	s.vacuum = vacuum.New(vacuum.Config{Limit: limit, Pulse: cfg.Pulse, Now: s.cutoff}, s.node, healer)
 	s.preparations = foreign.New(s.node)
 	s.network = shards.NewNetwork(s.node)
-	s.shards = shards.NewWorker(s.node, s.network, limit, len(cfg.Dirs))
+	s.steps = steps.NewRunner(s.node.AnyDiskOut, limit, len(cfg.Dirs))
+	s.columns = columns.NewWorker(s.node, s.steps, s.scrub, cfg.Pulse)
+	healer.Fragment, s.scrub.Column, s.node.Gaps = s.columns.Repair, s.columns.Scrub, s.columns.Gaps
+	s.shards = shards.NewWorker(s.node, s.network, s.steps)
 	s.shards.Damaged, s.scrub.Shards = s.scrub.Order, s.shards.Scrub
 	s.shards.IsLost, s.scrub.Changed = healer.IsLost, s.beat.Kick
 	s.expiry = expiry.New(expiry.Config{Pulse: cfg.Pulse, Now: s.cutoff}, s.node)
@@ -137,6 +144,7 @@ func (s *Server) assemble() {
 	s.pages = adminapi.Pages(adminapi.Config{
 		Version: cfg.Version, SeaweedAnswers: cfg.SeaweedAnswers, Registry: cfg.Registry, Budget: s.budget,
 		Node: s.node, Heartbeat: s.beat, Scrubber: s.scrub, Vacuum: s.vacuum, Expiry: s.expiry, Preparations: s.preparations, Shards: s.shards,
+		Columns:          s.columns,
 		RepairFromOrphan: healer.RepairFromOrphan,
 		CommandDisk:      func(c wire.DiskCommand) (wire.DiskAnswer, error) { return s.disks.Load().Command(c) },
 	})
@@ -192,7 +200,9 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 	defer end()
 	beside, stop := context.WithCancel(ctx)
 	s.preparations.Start(beside)
-	s.shards.Start(beside)
+	s.steps.Start(beside)
+	s.steps.Go(s.shards.WatchNames)
+	s.steps.Go(s.columns.Run)
 	var group sync.WaitGroup
 	group.Go(func() { s.beat.Run(beside, end) })
 	group.Go(func() { s.beat.WatchSpace(beside) })
@@ -213,7 +223,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		s.open.Lock()
 		stop()
 		s.preparations.Wait()
-		s.shards.Wait()
+		s.steps.Wait()
 	})
 	stop()
 	s.node.Store.Release()

@@ -128,10 +128,12 @@ var floors = []floor{
 	volumePart("vacuum", "core"),
 	volumePart("expiry", "core"),
 	volumePart("foreign", "core"),
-	volumePart("shards", "core"),
+	volumePart("steps"),
+	volumePart("shards", "core", "steps"),
+	volumePart("columns", "core", "steps"),
 	volumePart("disks", "core"),
 	volumePart("blobapi", "core", "httperr"),
-	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "expiry", "foreign", "shards", "disks", "blobapi"),
+	volumePart("adminapi", "core", "httperr", "heartbeat", "scrub", "vacuum", "expiry", "foreign", "shards", "columns", "disks", "blobapi"),
 	{packages: "volume/...", may: []string{"volume/...", "replica/...", "replication", "storage/...", "client/...", "internal/..."}},
 
 	// The parts of a filer, from the bottom up. Only httpapi and the wiring in filer may use all.

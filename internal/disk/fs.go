@@ -287,6 +287,14 @@ func (d *dataFile) MapCached(offset int64, length int, read func([]byte)) bool {
 	return ok && m.MapCached(offset, length, read)
 }
 
+// Allocate serves vfs.Allocate.
+func (d *dataFile) Allocate(offset, length int64) {
+	_ = d.watch.Do(Write, func() error { // the write that follows reports a broken disk
+		vfs.Allocate(d.File, offset, length)
+		return nil
+	})
+}
+
 // Punch implements vfs.Puncher.
 func (d *dataFile) Punch(offset, length int64) error {
 	p, ok := d.File.(vfs.Puncher)

@@ -13,7 +13,7 @@ const (
 	// PathColumnKeys lists the keys of a column from its index: GET ?volumeId=&set=&epoch=&after=&until= -> ColumnKeys. until is the last key, and optional.
 	PathColumnKeys = "/internal/column/keys"
 	// PathColumnFragment reads a checked fragment for another column: GET ?volumeId=&set=&epoch=&key=&class= -> its data, and HeaderFragment.
-	// With runs=1 the caller goes through the log in order. 404 says that the column lacks the key, and 422 that the fragment is damaged.
+	// With runs=1 the caller goes through the log in order. 410 says that the column lacks the key, and 422 that the fragment is damaged.
 	PathColumnFragment = "/internal/column/fragment"
 	// PathColumnSuspect reports a fragment that a reader had to compute: POST ?fid= -> {}. The server repairs it in the background.
 	PathColumnSuspect = "/internal/column/suspect"

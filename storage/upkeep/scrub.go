@@ -24,6 +24,8 @@ type ScrubOptions struct {
 	Found func(storage.Damage) (mended bool)
 	// Others returns the sums that Keeper.Rows gives on each other copy that answers. It may be nil.
 	Others func(first int64) []Sums
+	// Check returns why a live needle with so many bytes of data is damaged, although it matches its checksums. It may be nil.
+	Check func(n *storage.Needle, dataBytes int64) error
 	// Reached is told how far the scrub has come.
 	Reached func(offset int64)
 }
@@ -172,6 +174,10 @@ func (s *scrub) checkIndex(r record.Record) *storage.Damage {
 		return s.untilLive(r.Offset, record.ErrOther.Error())
 	case s.liveAt(r.Offset+record.Alignment) < r.Offset+r.Length:
 		return s.untilLive(r.Offset, "the needle would reach into the next one")
+	case live && s.Check != nil:
+		if err := s.Check(&s.scanner.Needle, s.scanner.DataSize); err != nil {
+			return &storage.Damage{Offset: r.Offset, Length: r.Length, Reason: err.Error()}
+		}
 	case live && s.v.ExpiredAt(&s.scanner.Needle, s.now):
 		s.expired += uint64(r.Size)
 	case live:

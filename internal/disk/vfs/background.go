@@ -52,6 +52,14 @@ func Load(f File, offset, length int64) {
 	}
 }
 
+// Allocate gives a range of a file its blocks, where the file system gains by that. The file keeps its length, and Truncate frees the
+// blocks beyond it. It is only advice.
+func Allocate(f File, offset, length int64) {
+	if a, ok := f.(interface{ Allocate(offset, length int64) }); ok {
+		a.Allocate(offset, length)
+	}
+}
+
 // Cached reports whether all of a range is known to be in memory.
 func Cached(f File, offset, length int64) bool {
 	c, ok := f.(interface {

@@ -87,12 +87,16 @@ func (f *osFile) WriteAt(p []byte, offset int64) (int, error) {
 		return 0, f.writeNothing()
 	}
 	if len(p) >= allocateFromBytes {
-		_ = control(f.File, func(fd int) error { // the write reports a closed file
-			allocate(fd, offset, int64(len(p)))
-			return nil
-		})
+		f.Allocate(offset, int64(len(p)))
 	}
 	return f.File.WriteAt(p, offset)
+}
+
+func (f *osFile) Allocate(offset, length int64) {
+	_ = control(f.File, func(fd int) error { // the write reports a closed file
+		allocate(fd, offset, length)
+		return nil
+	})
 }
 
 // writeNothing passes an empty write to the system, which package os leaves out. The write needs no work of the disk. But a frozen file

@@ -20,6 +20,8 @@ type Job struct {
 	Reader Reader
 	// Append stores a verified fragment, whose memory is only lent. ErrGone says that the key was deleted since the job began.
 	Append func(blob.Key, Fragment) error
+	// Missing is told how many absent fragments Complete is about to compute. It may be nil.
+	Missing func(int)
 }
 
 // local is the Job.Local of a census that has one.
@@ -131,7 +133,9 @@ func (j *Job) Complete(pause func() error) (*Result, error) {
 	}
 	missing := map[blob.Key]bool{}
 	for _, h := range c.inLogOrder(c.isAbsent) {
-		missing[h.key] = true
+		if h.skipped&local == 0 { // else this is a later look already
+			missing[h.key] = true
+		}
 	}
 	if len(missing) > 0 {
 		if err := pause(); err != nil {
@@ -144,6 +148,9 @@ func (j *Job) Complete(pause func() error) (*Result, error) {
 	due := c.inLogOrder(func(h *holders) bool {
 		return h.have&h.damaged&local != 0 || c.isAbsent(h) && (missing[h.key] || h.skipped&local != 0)
 	})
+	if j.Missing != nil {
+		j.Missing(c.resultOf(slices.DeleteFunc(slices.Clone(due), func(h *holders) bool { return h.have&local != 0 })).Lacking)
+	}
 	var absent []*holders
 	for _, h := range due {
 		if err == nil && c.isWhole(h) {

@@ -13,6 +13,7 @@ import (
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"
+	"weed/volume/internal/columns"
 	"weed/volume/internal/core"
 	"weed/volume/internal/expiry"
 	"weed/volume/internal/foreign"
@@ -37,6 +38,7 @@ type Config struct {
 	Vacuum       *vacuum.Compactor
 	Preparations *foreign.Preparations
 	Shards       *shards.Worker
+	Columns      *columns.Worker
 	CommandDisk  func(wire.DiskCommand) (wire.DiskAnswer, error)
 	// RepairFromOrphan reports whether a volume may still need the copy on a server afterwards.
 	RepairFromOrphan func(*replica.Volume, replication.Server) (needed bool)
@@ -105,6 +107,11 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathShard:             {httpx.AccessSecret, s.getShard, get},
 		wire.PathCode:              {httpx.AccessSecret, s.getCode, get},
 		wire.PathHead:              {httpx.AccessSecret, s.getHead, get},
+
+		wire.PathColumn:         {httpx.AccessSecret, s.postColumn, post},
+		wire.PathColumnKeys:     {httpx.AccessSecret, s.getColumnKeys, get},
+		wire.PathColumnFragment: {httpx.AccessSecret, s.getFragment, get},
+		wire.PathColumnSuspect:  {httpx.AccessSecret, s.postSuspect, post},
 	}
 }
 

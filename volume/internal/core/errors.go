@@ -19,6 +19,9 @@ var errCopyOf = errors.New("another copy can't confirm these bytes")
 // ErrNoIntactCopy says that every member was asked for a damaged record, and that none has it.
 var ErrNoIntactCopy = errors.New("no other copy has it intact")
 
+// ErrGarbage says that a damaged record of a column stays, and that no fragment needs it any more.
+var ErrGarbage = errors.New("the damaged record is garbage")
+
 // ErrOtherMasters is for masters of another cluster than the one that this server belongs to.
 var ErrOtherMasters = errors.New("this volume server belongs to another cluster of masters")
 

@@ -38,6 +38,8 @@ type Node struct {
 	// Disks describes the directories. AnyDiskOut reports whether one is out of service. The owner sets them, too.
 	Disks      func() []wire.Disk
 	AnyDiskOut func() bool
+	// Gaps returns what a column is known to lack. The owner sets it, too.
+	Gaps func(*replica.Volume) wire.ColumnGaps
 	// OldLogs opens the earlier copies of a volume in other directories, which the caller closes. The owner sets it, too.
 	OldLogs func(blob.VolumeID) []vfs.File
 	// Turn waits until the disk of a directory has time for so many bytes of background work: see iosched. The owner sets it, too.
@@ -126,7 +128,7 @@ func (n *Node) VolumeInfo(v storage.PlacedStatus) wire.VolumeInfo {
 	info.CopyEpoch, info.WholeIn, info.InSync = n.epochOf(v.ID)
 	if held, ok := n.Store.Volume(v.ID); ok {
 		info.CompactFloor, info.LogLength = held.Origin().Floor, uint64(held.LogLength())
-		info.Column = held.Column()
+		info.Column, info.Gaps = held.Column(), n.Gaps(held)
 		// The origin is taken from the code, so that a report that spans a compaction never pairs a code with another origin.
 		if coding, coded := held.Coding(); coded {
 			code := coding.Code()

@@ -21,6 +21,9 @@ import (
 
 // A Healer repairs damaged records from other copies: for scrubs, compactions and requests.
 type Healer struct {
+	// Fragment repairs a fragment of a column. The owner sets it before anything runs.
+	Fragment func(*replica.Volume, blob.Key) error
+
 	node    *core.Node
 	scrub   *scrub.Scrubber // finds damage, and keeps the list of it
 	healing [64]sync.Mutex  // by the place of the damaged blob, so that its readers wait for each other
@@ -67,6 +70,9 @@ func (h *Healer) Turn(ctx context.Context, v *replica.Volume, bytes int) error {
 
 // Repair implements scrub.Target.
 func (h *Healer) Repair(v *replica.Volume, d storage.Damage, end int64) error {
+	if v.ColumnState() != nil {
+		return h.repairFragment(v, d.Offset)
+	}
 	var failures error
 	verdict := core.ErrNoIntactCopy
 	for _, other := range h.node.OthersOf(v.ID()) {

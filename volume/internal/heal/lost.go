@@ -20,10 +20,8 @@ import (
 // This file is about blobs that no member has intact.
 
 // IsLost reports whether the record at an offset is damaged on a disk that works, and no other member has it either.
+// A fragment is lost only if all other columns respond, and can't give it.
 func (h *Healer) IsLost(v *replica.Volume, offset int64) bool {
-	if v.ColumnState() != nil { // the other columns may give the fragment
-		return false
-	}
 	found, err := v.SalvageFile(offset, make([]byte, record.MarkSize))
 	end, unsettled := h.node.SettledEnd(v)
 	return err == nil && unsettled == nil && len(found) > 0 && errors.Is(h.Repair(v, found[0], end), core.ErrNoIntactCopy)

@@ -83,6 +83,7 @@ var Table = httpx.ErrorTable{
 	{Kind: core.ErrParameter, Status: fasthttp.StatusBadRequest},
 	{Kind: stripe.ErrHeader, Status: fasthttp.StatusBadRequest},
 	{Kind: stripe.ErrFragment, Status: fasthttp.StatusBadRequest},
+	{Kind: stripe.ErrGone, Status: fasthttp.StatusGone},
 	{Kind: stripe.ErrOtherColumn, Status: fasthttp.StatusConflict, Refusal: wire.RefusedOtherColumn},
 	{Kind: stripe.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedVolumeFull, RetryAfterSeconds: 1},
 	{Kind: stripe.ErrFormer, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},

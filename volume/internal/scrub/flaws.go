@@ -44,8 +44,9 @@ const (
 
 // flaws is the known damage of one volume. Scrubber.mu guards it.
 type flaws struct {
-	list       []flaw
-	generation string // of the file that the offsets are meant for
+	list        []flaw
+	generation  string // of the file that the offsets are meant for
+	columnEpoch uint64 // of that file. A rebuilt column begins with the first generation again
 	// unlisted says that there is, or may be, more damage: the list was full, or the last process knew of some. Only a pass ends that.
 	unlisted bool
 }
@@ -88,6 +89,15 @@ func (s *Scrubber) edit(v *replica.Volume, change func(*scrubState)) {
 	defer s.mu.Unlock()
 	state := s.state(v.ID())
 	had, hadGarbage := state.hasDamage(), state.needsVacuum()
+	switch epoch := v.Column().Epoch; {
+	case epoch == state.columnEpoch:
+	case state.columnEpoch == 0:
+		state.columnEpoch = epoch
+	case s.isServed(v):
+		state.flaws, state.repairs = flaws{columnEpoch: epoch}, repairs{}
+	default: // a late finding in the log that was replaced
+		return
+	}
 	if state.generation != generation {
 		if len(state.list) > 0 && had { // a blob may have moved with its damage
 			state.unlisted, state.ordered = true, true
@@ -122,7 +132,11 @@ func (s *Scrubber) note(v *replica.Volume, found ...storage.Damage) (news int) {
 // NoteDamaged remembers a blob that can't be read, until it is repaired or gone, or until the next pass. It reports whether that is news.
 func (s *Scrubber) NoteDamaged(v *replica.Volume, key blob.Key) (isNew bool) {
 	offset, there := v.OffsetOf(key)
-	return there && s.note(v, storage.Damage{Offset: offset, Reason: "a read has failed here"}) > 0
+	isNew = there && s.note(v, storage.Damage{Offset: offset, Reason: "a read has failed here"}) > 0
+	if isNew && v.ColumnState() != nil { // the read has not tried to repair it
+		signal(s.tend)
+	}
+	return isNew
 }
 
 // noteOutcome takes the result of a repair.
@@ -136,7 +150,7 @@ func (s *Scrubber) noteOutcome(v *replica.Volume, d storage.Damage, err error) {
 		case known == nil:
 		case err == nil:
 			state.list = slices.DeleteFunc(state.list, func(f flaw) bool { return f.Offset == d.Offset })
-		case errors.Is(err, core.ErrNoIntactCopy):
+		case errors.Is(err, core.ErrNoIntactCopy), errors.Is(err, core.ErrGarbage):
 			known.Damage, known.outlook = d, hopeless
 		default:
 			known.Damage, known.outlook = d, failed

@@ -76,6 +76,8 @@ func (c Config) rateFor(bytes int64) int64 {
 type Scrubber struct {
 	// Shards checks the shards of a coded volume. The owner sets it before anything runs.
 	Shards func(ctx context.Context, v *replica.Volume, pace storage.Pace) error
+	// Column compares a column with its set. The owner sets it, too.
+	Column func(context.Context, *replica.Volume) error
 	// Changed is called when the masters should hear of damage. It must not wait. The owner may set it, too.
 	Changed func()
 
@@ -295,7 +297,10 @@ func (s *Scrubber) pass(ctx context.Context, id blob.VolumeID, v *replica.Volume
 	if err == nil {
 		shardsErr = s.passShards(ctx, v)
 		entries, err = v.Scrub(upkeep.ScrubOptions{End: end, Found: found, Others: s.target.SumsOfOthers(ctx, v), Reached: s.reached,
-			Pace: func(n int) error { return s.Throttle(ctx, v, n) }})
+			Check: checkFragments(v), Pace: func(n int) error { return s.Throttle(ctx, v, n) }})
+	}
+	if err == nil && v.ColumnState() != nil {
+		shardsErr = s.Column(ctx, v)
 	}
 	if errors.Is(context.Cause(ctx), errStuck) { // another pass may be running by now
 		return
@@ -364,6 +369,10 @@ func (s *Scrubber) damage(v *replica.Volume, end int64, d storage.Damage) (repai
 	}
 	s.note(v, d)
 	s.noteOutcome(v, d, err)
+	if errors.Is(err, core.ErrGarbage) {
+		s.flawsOf(v)
+		return false
+	}
 	s.logger.Error("a volume is damaged, and is not repaired", "volume", v.ID(), "offset", d.Offset, "bytes", d.Length,
 		"reason", d.Reason, "error", err)
 	return false

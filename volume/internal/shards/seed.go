@@ -92,7 +92,7 @@ type head struct {
 func (h *head) Read(p []byte) (int, error) {
 	p = p[:min(len(p), erasure.ChunkBytes)]
 	path := fmt.Sprintf("%s?volumeId=%d&code=%d&offset=%d&length=%d", wire.PathHead, h.order.ID, h.order.Code, h.offset, len(p))
-	if err := errors.Join(h.advance(len(p)), h.peers(false).fill(h.order.Source, path, p)); err != nil {
+	if err := errors.Join(h.Advance(len(p)), h.peers(false).fill(h.order.Source, path, p)); err != nil {
 		return 0, err
 	}
 	h.offset += int64(len(p))

@@ -13,6 +13,7 @@ import (
 	"weed/replica"
 	"weed/storage"
 	"weed/volume/internal/core"
+	"weed/volume/internal/steps"
 )
 
 // plan is wire.StepPlan.
@@ -77,7 +78,7 @@ func (j *job) build() error {
 		build = j.node.Shelf.BuildPartial
 	}
 	err = build(dir, r.Code, number, func(p []byte, offset int64) error {
-		if err := j.advance(len(p)); err != nil {
+		if err := j.Advance(len(p)); err != nil {
 			return err
 		}
 		return from(p, offset)
@@ -125,7 +126,7 @@ func (j *job) prove() error {
 	if err != nil {
 		return err
 	}
-	return j.check(j.ctx, r, j.advance)
+	return j.check(j.ctx, r, j.Advance)
 }
 
 // Scrub proves the shards of a coded volume. Their holders mark what is damaged, and the masters have it rebuilt.
@@ -150,7 +151,7 @@ func (w *Worker) check(ctx context.Context, r *erasure.Reader, pace storage.Pace
 
 // tell sends an order to a server.
 func (w *Worker) tell(ctx context.Context, server string, order wire.ErasureOrder) (status wire.ErasureStatus, err error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*answerWithin)
+	ctx, cancel := context.WithTimeout(ctx, 2*steps.AnswerWithin)
 	defer cancel()
 	if err = w.node.Tell(ctx, server, wire.PathErasure, order, &status); err == nil && status.Error != "" {
 		err = errors.New(status.Error)

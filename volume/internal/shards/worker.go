@@ -14,150 +14,75 @@ import (
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/volume/internal/core"
+	"weed/volume/internal/steps"
 )
 
 const (
-	// answerWithin is how long an order waits for the end of its step, before it reports that the step still runs.
-	answerWithin = 4 * time.Second
-	// forgetAfter is how long a step outlives the last order for it. Its master has lost the leadership then, or has given up.
-	forgetAfter = 30 * time.Second
 	// namesEvery is how often the shard files are looked for. With many shards it is a thousand files per second on average.
 	namesEvery = 5 * time.Second
-	// maxBulk bounds the steps that read a whole shard or more at the same time, and so their memory. A server with more disks runs one
-	// step for each disk.
-	maxBulk = 2
-	// fedPerBulk times as many shards may be built from feeds. Each takes 1 MiB, and a builder that waits makes the source read twice.
-	fedPerBulk = 6
-	// A step that has read nothing for stuckAfter, while a disk is out of service, may be stuck there. Up to maxStuck such steps do not count
-	// for maxBulk, because the shards of that disk have to be rebuilt on other disks.
-	stuckAfter, maxStuck = 5 * time.Second, 4 * maxBulk
 	// maxPlans bounds the plans in memory. A master needs a plan only until the shards of its code are built.
 	maxPlans = 256
 )
 
 // Worker runs the steps that masters order.
 type Worker struct {
-	node      *core.Node
-	network   *Network
-	limit     *pause.Pacer
-	bulk, fed chan struct{}
-	stuck     chan struct{}
+	node    *core.Node
+	network *Network
+	runner  *steps.Runner
+
 	// Damaged is told of a volume whose plain copy has failed a check. The owner sets it before anything runs.
 	Damaged func(blob.VolumeID)
 	// IsLost reports whether no member has the record at an offset intact. The owner sets it, too.
 	IsLost func(v *replica.Volume, offset int64) bool
 
-	mu    sync.Mutex      // guards what follows
-	ctx   context.Context // of steps; nil while the server does not run
-	jobs  map[string]*job // by the text of their orders
+	mu    sync.Mutex      // guards plans
 	plans []*erasure.Feed // the latest last
-	group sync.WaitGroup
 }
 
-// job is a step that runs, or whose result was not reported yet.
+// job is a step that runs.
 type job struct {
 	*Worker
-	order          wire.ErasureOrder
-	ctx            context.Context
-	expiry         *time.Timer
-	bytes, givenUp atomic.Int64
-	done           chan struct{}
-	err            error // once done is closed
+	*steps.Step
+	order   wire.ErasureOrder
+	ctx     context.Context
+	givenUp atomic.Int64
 }
 
-// NewWorker returns a worker that is not running yet. All its steps keep to limit.
-func NewWorker(node *core.Node, network *Network, limit *pause.Pacer, disks int) *Worker {
-	return &Worker{node: node, network: network, limit: limit, bulk: make(chan struct{}, max(maxBulk, disks)), stuck: make(chan struct{}, maxStuck),
-		fed: make(chan struct{}, fedPerBulk*max(maxBulk, disks)), jobs: map[string]*job{}}
+// NewWorker returns a worker whose steps run in runner.
+func NewWorker(node *core.Node, network *Network, runner *steps.Runner) *Worker {
+	return &Worker{node: node, network: network, runner: runner}
 }
 
-// Start lets steps run, and watches the names of the shard files, until ctx ends.
-func (w *Worker) Start(ctx context.Context) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.ctx = ctx
-	w.group.Go(func() {
-		for wait := namesEvery; pause.For(ctx, wait); {
-			wait = max(namesEvery, time.Duration(w.node.Shelf.CheckNames())*time.Millisecond)
-		}
-	})
-}
-
-// Wait returns when no step runs, after the context of Start has ended.
-func (w *Worker) Wait() {
-	w.mu.Lock()
-	w.ctx = nil
-	clear(w.jobs)
-	w.mu.Unlock()
-	w.group.Wait()
+// WatchNames looks for the shard files until ctx ends.
+func (w *Worker) WatchNames(ctx context.Context) {
+	for wait := namesEvery; pause.For(ctx, wait); {
+		wait = max(namesEvery, time.Duration(w.node.Shelf.CheckNames())*time.Millisecond)
+	}
 }
 
 // Request begins a step unless it runs already, and waits a few seconds for its result.
 func (w *Worker) Request(order wire.ErasureOrder) wire.ErasureStatus {
-	key := fmt.Sprintf("%#v", order)
-	j := w.begin(key, order)
-	if j == nil {
-		return wire.ErasureStatus{Error: "the server is stopping"}
-	}
-	timer := time.NewTimer(answerWithin)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return wire.ErasureStatus{Running: true, Bytes: j.bytes.Load()}
-	case <-j.done:
-	}
-	j.expiry.Stop()
-	w.forget(key, j)
-	status := wire.ErasureStatus{Bytes: j.bytes.Load(), GivenUp: j.givenUp.Load()}
-	if j.err != nil {
-		status.Error = j.err.Error()
-	}
-	return status
-}
-
-func (w *Worker) begin(key string, order wire.ErasureOrder) *job {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if j := w.jobs[key]; j != nil {
-		j.expiry.Reset(forgetAfter)
-		return j
-	}
-	if w.ctx == nil {
-		return nil
-	}
-	ctx, cancel := context.WithCancel(w.ctx)
-	j := &job{Worker: w, order: order, ctx: ctx, done: make(chan struct{})}
-	j.expiry = time.AfterFunc(forgetAfter, func() {
-		cancel()
-		w.forget(key, j)
+	status := steps.Request(w.runner, order, func(ctx context.Context, step *steps.Step) (int64, error) {
+		j := &job{Worker: w, Step: step, order: order, ctx: ctx}
+		err := j.run()
+		return j.givenUp.Load(), err
 	})
-	w.jobs[key] = j
-	w.group.Go(func() {
-		defer close(j.done)
-		defer cancel()
-		j.err = j.run()
-	})
-	return j
-}
-
-func (w *Worker) forget(key string, j *job) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if w.jobs[key] == j {
-		delete(w.jobs, key)
-	}
+	return wire.ErasureStatus{Running: status.Running, Bytes: status.Bytes, GivenUp: status.Result, Error: status.Error}
 }
 
 func (j *job) run() error {
 	switch j.order.Step {
 	case wire.StepPlan:
-		return j.inBulk(j.plan)
+		return j.InBulk(j.plan)
 	case wire.StepBuild:
-		return j.inBulk(j.build)
+		if j.order.Fed {
+			return j.InFeed(j.build)
+		}
+		return j.InBulk(j.build)
 	case wire.StepProve:
-		return j.inBulk(j.prove)
+		return j.InBulk(j.prove)
 	case wire.StepGiveUp, wire.StepGiveUpDamaged, wire.StepGiveUpUnknown:
-		return j.inBulk(j.giveUp)
+		return j.InBulk(j.giveUp)
 	case wire.StepUse:
 		return j.use()
 	case wire.StepSeed:
@@ -171,49 +96,10 @@ func (j *job) run() error {
 	return fmt.Errorf("the step %.40q is unknown here: upgrade this server", j.order.Step)
 }
 
-func (j *job) inBulk(step func() error) error {
-	slots := j.bulk
-	if j.order.Fed {
-		slots = j.fed
-	}
-	select {
-	case slots <- struct{}{}:
-	case <-j.ctx.Done():
-		return j.ctx.Err()
-	}
-	result := make(chan error, 1)
-	go func() { result <- step() }()
-	look := time.NewTicker(stuckAfter)
-	defer look.Stop()
-	for slot := slots; ; {
-		before := j.bytes.Load()
-		select {
-		case err := <-result:
-			<-slot
-			return err
-		case <-look.C:
-		}
-		if slot == slots && j.bytes.Load() == before && j.node.AnyDiskOut() {
-			select {
-			case j.stuck <- struct{}{}:
-				<-slot
-				slot = j.stuck
-			default:
-			}
-		}
-	}
-}
-
-// advance is called before a step reads so many bytes.
-func (j *job) advance(n int) error {
-	j.bytes.Add(int64(n))
-	return j.limit.Wait(j.ctx, n)
-}
-
-// advanceIn is advance for a step that reads a directory of this server.
+// advanceIn is Advance for a step that reads a directory of this server.
 func (j *job) advanceIn(dir string) func(n int) error {
 	return func(n int) error {
-		if err := j.advance(n); err != nil {
+		if err := j.Advance(n); err != nil {
 			return err
 		}
 		return j.node.Turn(j.ctx, dir, j.class(), n)

@@ -263,7 +263,7 @@ func (c *Compactor) compact(ctx context.Context, job *compaction, dir string) (e
 				return err
 			}
 			failed := c.repairer.Repair(v, storage.Damage{Offset: damage.Offset}, end)
-			if failed == nil {
+			if failed == nil || errors.Is(failed, core.ErrGarbage) {
 				continue
 			}
 			err = errors.Join(err, failed)

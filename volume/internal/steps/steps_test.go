@@ -1,4 +1,4 @@
-package shards
+package steps
 
 import (
 	"sync"
@@ -6,8 +6,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"weed/volume/internal/core"
 )
 
 func TestStuckStepsAreBoundedAndLeaveTheirSlots(t *testing.T) {
@@ -15,10 +13,10 @@ func TestStuckStepsAreBoundedAndLeaveTheirSlots(t *testing.T) {
 		var diskOut atomic.Bool
 		var begun atomic.Int32
 		var steps sync.WaitGroup
-		w, thaw := NewWorker(&core.Node{AnyDiskOut: diskOut.Load}, nil, nil, 1), make(chan struct{})
+		w, thaw := NewRunner(diskOut.Load, nil, 1), make(chan struct{})
 		for range 2 * (maxBulk + maxStuck) {
 			steps.Go(func() {
-				_ = (&job{Worker: w, ctx: t.Context()}).inBulk(func() error {
+				_ = (&Step{runner: w, ctx: t.Context()}).InBulk(func() error {
 					begun.Add(1)
 					<-thaw
 					return nil

@@ -1,0 +1,176 @@
+package columns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+
+	"weed/internal/blob"
+	"weed/internal/disk/iosched"
+	"weed/internal/erasure"
+	"weed/internal/erasure/stripe"
+	"weed/internal/task/pause"
+	"weed/internal/wire"
+	"weed/replica"
+	"weed/storage"
+	"weed/volume/internal/core"
+	"weed/volume/internal/steps"
+)
+
+// errNotRecorded keeps an earlier column from repairing itself. It is only a source.
+var errNotRecorded = errors.New("the masters have another column on record")
+
+// ownJob returns a job whose sources are the other columns that the masters have on record.
+func (w *Worker) ownJob(ctx context.Context, v *replica.Volume, class iosched.Class) (*stripe.Job, *reader, error) {
+	within, cancel := context.WithTimeout(ctx, core.FetchTimeout)
+	defer cancel()
+	set, err := w.node.Client.Columns().Relocate(within, v.ID())
+	if err != nil {
+		return nil, nil, fmt.Errorf("find the other columns: %w", err)
+	}
+	own := v.Column()
+	if set == nil || set.Set != own.Set || set.Columns[uint32(v.ID())-set.First].Epoch != own.Epoch || own.Phase == wire.ColumnFormer {
+		return nil, nil, errNotRecorded
+	}
+	var sources []wire.ColumnSource
+	for i, c := range set.Columns {
+		if id := set.First + uint32(i); id != uint32(v.ID()) && c.URL != "" {
+			sources = append(sources, wire.ColumnSource{ID: id, Server: c.URL, Epoch: c.Epoch})
+		}
+	}
+	r := &reader{w: w, ctx: ctx, class: class, address: func(url string) string { return url }}
+	return r.jobFor(v, sources), r, nil
+}
+
+// appendTo lets a job append to a column, until end is called.
+func (r *reader) appendTo(v *replica.Volume, job *stripe.Job) (end func()) {
+	repairs := v.BeginRepairs()
+	job.Append = func(key blob.Key, f stripe.Fragment) error {
+		err := r.w.node.Turn(r.ctx, v.Directory(), r.class, len(f.Data))
+		if err == nil {
+			err = repairs.Put(needleOf(key, f))
+		}
+		if errors.Is(err, storage.ErrNotFound) {
+			return stripe.ErrGone
+		}
+		return err
+	}
+	return repairs.End
+}
+
+// whileEnabled returns a context that also ends when the disk of a column is taken out of service.
+func whileEnabled(ctx context.Context, v *replica.Volume) (_ context.Context, end func()) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(v.Disabled(), cancel)
+	return ctx, func() {
+		stop()
+		cancel()
+	}
+}
+
+// Repair computes a damaged fragment, and appends it. Errors are those of stripe.Job.Repair.
+func (w *Worker) Repair(v *replica.Volume, key blob.Key) error {
+	if err := v.Unwritable(); err != nil { // the masters have the whole column rebuilt
+		return err
+	}
+	result := make(chan error, 1)
+	begun := w.runner.Go(func(ctx context.Context) {
+		ctx, end := whileEnabled(ctx, v)
+		defer end()
+		job, r, err := w.ownJob(ctx, v, iosched.Repair)
+		if err == nil {
+			defer r.appendTo(v, job)()
+			err = job.Repair(key)
+		}
+		result <- err
+	})
+	if !begun {
+		return steps.ErrStopping
+	}
+	return <-result
+}
+
+// complete appends what a column lacks, and stores what it still lacks.
+func (w *Worker) complete(v *replica.Volume, job *stripe.Job, r *reader) (stripe.Result, error) {
+	defer w.completing.Lock(v)()
+	if err := cmp.Or(v.Unwritable(), stripe.Admit(v.Column(), job.Column.Epoch, stripe.Repair)); err != nil {
+		return stripe.Result{}, err
+	}
+	defer r.appendTo(v, job)()
+	before := w.Gaps(v)
+	// The repair of many fragments takes long, and the masters must know the margin meanwhile.
+	job.Missing = func(n int) { w.edit(v, func(s *state) { s.lacking = max(s.lacking, n) }) }
+	result, err := job.Complete(func() error {
+		pause.For(r.ctx, w.pulse)
+		return r.ctx.Err()
+	})
+	if result == nil {
+		return stripe.Result{}, err
+	}
+	w.edit(v, func(s *state) {
+		if result.Unheard == nil || len(result.Skipped) == 0 || result.Lacking > s.lacking { // a silent column must not make the set look better
+			s.lacking = result.Lacking
+		}
+	})
+	if err = errors.Join(err, v.SetSkipped(result.Skipped, result.Unheard == nil)); w.Gaps(v) != before {
+		w.node.Changed()
+	}
+	return *result, err
+}
+
+// compare is complete with the columns that the masters have on record. It fails unless all have responded.
+func (w *Worker) compare(ctx context.Context, v *replica.Volume) error {
+	ctx, end := whileEnabled(ctx, v)
+	defer end()
+	job, r, err := w.ownJob(ctx, v, iosched.Repair)
+	if err != nil {
+		return err
+	}
+	result, err := w.complete(v, job, r)
+	return cmp.Or(err, result.Unheard)
+}
+
+// Scrub is what a column adds to the pass over its log: it compares its keys with the other columns, and computes a sample of its parity.
+func (w *Worker) Scrub(ctx context.Context, v *replica.Volume) error {
+	if v.Unwritable() != nil { // the masters know, and have the whole column rebuilt
+		return nil
+	}
+	err := w.compare(ctx, v)
+	if c := v.Column(); err == nil && uint32(v.ID())-c.First >= uint32(c.Data) {
+		err = w.proveSample(ctx, v)
+	}
+	if errors.Is(err, errNotRecorded) {
+		return nil
+	}
+	return err
+}
+
+// sampleEvery is how many stripes share one computation of their parity in a round. That costs each data column less than 1 % more reads.
+const sampleEvery = 256
+
+// proveSample finds a gateway that computes wrong parity, whose checksums are right all the same.
+func (w *Worker) proveSample(ctx context.Context, v *replica.Volume) error {
+	job, _, err := w.ownJob(ctx, v, iosched.Upkeep)
+	if err != nil {
+		return err
+	}
+	skip := rand.N(max(min(v.Status().Live, sampleEvery), 1))
+	for key := range v.Keys(0, math.MaxUint64) {
+		if skip--; skip >= 0 {
+			continue
+		}
+		skip = sampleEvery - 1
+		err := job.Prove(key)
+		if errors.Is(err, erasure.ErrDamaged) {
+			w.damage.NoteDamaged(v, key)
+			return fmt.Errorf("the stripe with the key %x was written with wrong parity: upload its object again, and test the memory of the gateways: %w", uint64(key), err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
