@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -189,10 +190,12 @@ func TestFormerColumnStaysUntilItIsCovered(t *testing.T) {
 	s.stripes[2].isIn(n, 0, "2")
 
 	s.nodes[1].stop()
-	s.nodes[2].stop()
-	if got := s.step(n, wire.StepComplete, 0, 2, former); got.Covered != nil {
-		t.Error("one column has proved a key dead")
+	s.volume(2).SetSkipped([]blob.Key{s.stripes[0].key}, true)
+	if got := s.step(n, wire.StepComplete, 0, 2, former); got.Covered != nil || got.Error != "" {
+		t.Errorf("only one column lacks a key without an excuse, and the step ends with %+v", got)
 	}
+	s.nodes[2].stop()
+	s.ends(s.step(n, wire.StepComplete, 0, 2, former), "1 other columns respond")
 	for _, holder := range []*node{n, s.nodes[0], s.nodes[0]} {
 		s.ends(s.step(holder, wire.StepDiscard, 0, 1), "")
 	}
@@ -320,4 +323,74 @@ func TestScrubFindsAColumnWithWrongParity(t *testing.T) {
 		t.Errorf("the scrubs end with %+v and %+v", data, parity)
 	}
 	s.awaitGaps(2, wire.ColumnGaps{Lacking: 1})
+}
+
+func TestColumnIsNotRebuiltFromADiskThatFails(t *testing.T) {
+	s, disk := newTestSet(t, 2, 1, 3), vfs.NewMem()
+	n := s.serve(disk)
+	s.close()
+	s.disks[1].SetFault(func(op vfs.Op) error { // its index still lists all keys
+		if op.Kind == vfs.OpRead {
+			return syscall.EIO
+		}
+		return nil
+	})
+	s.ends(s.step(n, wire.StepRebuild, 0, 2), "1 closed columns")
+	if _, err := disk.Stat(logOfColumn(0) + ".rebuilt"); err == nil || n.columnInfo(0).ID != 0 {
+		t.Error("the rebuild has left something")
+	}
+	s.disks[1].SetFault(nil)
+}
+
+func TestColumnHealsBadSectorsAtBothEnds(t *testing.T) {
+	s := newTestSet(t, 2, 1, 3)
+	for position, offset := range []int64{0, s.volume(1).SizeBytes() - 1, s.volume(2).SizeBytes() - 30_000} {
+		s.nodes[position].stop()
+		s.disks[position].Spoil(logOfColumn(position), offset, vfs.BadSector{})
+		s.nodes[position] = s.serve(s.disks[position])
+		s.record()
+		for _, st := range s.stripes {
+			s.awaitFragment(st, position)
+		}
+		s.awaitGaps(position, wire.ColumnGaps{})
+	}
+}
+
+func TestColumnWithADamagedStretchIsRebuiltAndNotGivenUp(t *testing.T) {
+	s := newTestSet(t, 2, 1, 3)
+	offset, _ := s.volume(0).OffsetOf(2)
+	s.nodes[0].stop()
+	s.disks[0].Remove("/data/10.idx")
+	s.disks[0].Spoil(logOfColumn(0), offset, vfs.BadSector{})
+	n := s.serve(s.disks[0])
+	s.nodes[0] = n
+	n.get(s.stripes[1].path(0), wire.HeaderColumn, "1").want(500)
+	n.postJSON(wire.PathErasure, wire.ErasureOrder{ID: firstColumn, Step: wire.StepGiveUpUnknown}).says("is a column")
+	s.close()
+	s.ends(s.step(n, wire.StepRebuild, 0, 2), "")
+	for _, st := range s.stripes {
+		st.isIn(n, 0, "2")
+	}
+	s.awaitGaps(0, wire.ColumnGaps{})
+}
+
+func TestColumnListsItsKeysInPages(t *testing.T) {
+	const keys = 33_000
+	s := newTestSet(t, 2, 1, 0)
+	v := s.volume(1)
+	v.Exclusive(func(l *storage.Log) error {
+		for key := range blob.Key(keys) {
+			var c storage.Change
+			v.PreparePut(&c, &storage.Needle{Key: key + 1, Cookie: 1})
+			c.ForColumn(nil, true)
+			l.Append([]*storage.Change{&c}, nil)
+			l.Publish(l.End())
+		}
+		return nil
+	})
+	s.ends(s.step(s.nodes[0], wire.StepComplete, 0, 1), "")
+	// Only the second page has more keys than a column can remember.
+	if state := s.volume(0).ColumnState(); len(state.Skipped) != 32<<10 || !state.Unsure {
+		t.Errorf("%d keys are skipped; unsure is %v", len(state.Skipped), state.Unsure)
+	}
 }

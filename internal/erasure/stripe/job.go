@@ -125,7 +125,7 @@ func (c *census) isAbsent(h *holders) bool {
 const denseShare = 4
 
 // Complete appends to Local what is missing or damaged there. Puts and deletes reach the columns at different times, so a key counts as
-// missing only if it still is after pause. The result is nil if nothing was learned, and may come with an error of Append.
+// missing only if it still is after pause. The result is nil if nothing was learned, and may come with an error.
 func (j *Job) Complete(pause func() error) (*Result, error) {
 	c, err := j.countWithLocal(0, math.MaxUint64)
 	if err != nil {
@@ -163,6 +163,9 @@ func (j *Job) Complete(pause func() error) (*Result, error) {
 		}
 	}
 	r := c.resultOf(absent)
+	if n := c.positions(c.heard &^ local); err == nil && n < int(j.Column.Data) { // an old snapshot must not pass for complete
+		err = errors.Join(fmt.Errorf("%w: %d other columns respond, and a comparison needs %d", ErrTooFew, n, j.Column.Data), c.failure)
+	}
 	if err == nil {
 		r.Covered, err = c.covered()
 	}
