@@ -155,7 +155,7 @@ func TestSetsAreAssignedUntilFull(t *testing.T) {
 	s.get("/dir/lookup?volumeId=9").want(t, 404, "")
 	s.get("/vol/status?limit=5").want(t, 200, `"State":"writable"`)
 	s.wantMargin(2, "")
-	for _, path := range []string{"/vol/mark?readonly=true&", "/vol/move?", "/vol/replicate?", "/vol/adopt?", "/vol/reclaim?server=a:1&"} {
+	for _, path := range []string{"/vol/mark?readonly=true&", "/vol/move?", "/vol/replicate?", "/vol/adopt?", "/vol/copies?replication=001&", "/vol/reclaim?server=a:1&"} {
 		s.post(path+"volumeId=2").want(t, 409, "the volumes 1 to 8")
 	}
 	s.post("/vol/forget?volumeId=2").want(t, 409, "8 of the 8 disks")
@@ -238,6 +238,9 @@ func TestDrainMovesColumns(t *testing.T) {
 	s := startStriped(t, 3, 2)
 	s.fill()
 	s.expect("4+2 that survives a machine", s.setOf(1).Scheme.String() == "4+2" && len(s.survival().Machines) == 2)
+	s.post("/vol/copies?replication=002").want(t, 409, "survive less than the replication 002")
+	s.post("/vol/copies?replication=002&from=000").want(t, 200, "")
+	s.post("/vol/erasure/set?collection=c&policy=copies").want(t, 409, "policy off")
 	leaving := s.disks[0]
 	s.addDisk(s.disks[slices.IndexFunc(s.disks, func(v *volumeServer) bool { return v.hb.Machine != leaving.hb.Machine })].hb.Machine)
 	s.post("/server/drain?server="+leaving.url).want(t, 409, "stripes of 4+2 need 6 disks")
@@ -283,4 +286,17 @@ func TestSetIsAdoptedAndGivenUp(t *testing.T) {
 	s.post("/vol/forget?volumeId=2").want(t, 200, "")
 	s.post("/vol/forget?volumeId=3").want(t, 404, "")
 	s.expect("no column", s.columns() == 0)
+}
+
+func TestSetsLeaveSlotsForCopies(t *testing.T) {
+	s := startStriped(t, 1, 8)
+	for _, v := range s.disks {
+		v.locked(func() { v.hb.Max = 4 })
+		v.beat(true)
+	}
+	for i, name := range []string{"a", "b", "c"} {
+		s.expect("two sets", (s.stripes(wire.AssignStripes{Collection: name}).Set != nil) == (i < 2))
+	}
+	s.expect("a warning", strings.Contains(s.overview().Unstriped, "free slots"))
+	s.assign("?collection=c")
 }

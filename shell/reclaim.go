@@ -43,6 +43,9 @@ func (c *volumeReclaim) Run(ctx context.Context, e *Env) error {
 	deleted := 0
 	for i := range volumes {
 		v := &volumes[i]
+		if v.Column.Set != 0 && len(c.ids) == 0 { // the masters delete a former column by themselves
+			continue
+		}
 		for k := range v.Copies {
 			if at := &v.Copies[k]; at.Stray && (v.Primary != "" || len(c.ids) > 0) {
 				if orphans = append(orphans, copyReport{ID: v.ID, From: at.Server}); v.Primary == "" {

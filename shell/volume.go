@@ -232,6 +232,9 @@ func idRanges(ids []uint32) string {
 
 // stateOf says whether a volume takes blobs, and why it does not where that is known.
 func stateOf(v *client.Volume) string {
+	if c := v.Column; c.Set != 0 && copiesOf(v) > 0 {
+		return fmt.Sprintf("stripes %d+%d", c.Data, c.Parity)
+	}
 	if v.Writable {
 		return "writable"
 	}

@@ -51,6 +51,7 @@ func (t *Tree) putColumn(n *node, info *wire.VolumeInfo) {
 func (t *Tree) noteColumnLength(info *wire.VolumeInfo) {
 	id, now := blob.VolumeID(info.ID), epochLength{info.Column.Epoch, ExtentOf(info).Length}
 	switch h := t.histories[id]; {
+	case info.Column.Phase == wire.ColumnFormer: // after a loss of the records, its successor may have the same epoch
 	case h == nil || now.epoch > h.epoch:
 		t.histories[id], t.advanced[id] = &columnHistory{epochLength: now}, struct{}{}
 	case now.epoch < h.epoch:
@@ -83,7 +84,7 @@ func (t *Tree) dropColumn(c *column) {
 	if t.columns[id] = slices.DeleteFunc(t.columns[id], func(other *column) bool { return other == c }); len(t.columns[id]) == 0 {
 		delete(t.columns, id)
 	}
-	if h := t.histories[id]; h != nil && h.epoch == c.info.Column.Epoch {
+	if h := t.histories[id]; h != nil && h.epoch == c.info.Column.Epoch && c.info.Column.Phase != wire.ColumnFormer {
 		h.doubts++
 	}
 }

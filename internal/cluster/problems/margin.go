@@ -30,7 +30,7 @@ func MachineMargin(masters *client.ClusterStatus, o *wire.Overview, volumes []cl
 				all = append(all, shardMargin(volumes[i].Erasure))
 			}
 		}
-		all = append(all, dataMargin(o, volumes))
+		all = append(append(all, setMargins(volumes)...), dataMargin(o, volumes))
 	}
 	all = append(all, lessDamage(weakest(all), o), masterMargin(masters, func(m *client.Member) string { return cmp.Or(m.Machine, MachineOf(m.Address)) }))
 	return weakest(append(all, storeMargins(stores, "machine")...))
@@ -140,7 +140,7 @@ func dataMargin(o *wire.Overview, volumes []client.Volume) Margin {
 	hasData := false
 	for i := range volumes {
 		v := &volumes[i]
-		if len(v.Copies) > 0 && v.Copies[0].FileCount == 0 {
+		if v.Column.Set != 0 || len(v.Copies) > 0 && v.Copies[0].FileCount == 0 {
 			continue
 		}
 		clear(machines)
@@ -177,13 +177,41 @@ func shardMargin(e *client.ErasureVolume) Margin {
 		}
 	}
 	m := Margin{Reason: fmt.Sprintf("Volume %d has %d of its %d shards, on %s.", e.VolumeID, len(e.Shards)-e.MissingShards(), len(e.Shards), amount.Of(len(on), "machine"))}
+	m.Losses = lossesWithin(spare, on)
+	return m
+}
+
+// setMargins is shardMargin for the sets among some volumes. A column with gaps does not count.
+func setMargins(volumes []client.Volume) (all []Margin) {
+	for len(volumes) > 0 {
+		set, n, sound, on := volumes[0].Column, 0, 0, map[string]int{}
+		for ; n < len(volumes) && volumes[n].Column.Set == set.Set; n++ {
+			for _, c := range volumes[n].Copies {
+				if !c.Stray && !c.LostEnd && volumes[n].Gaps.Lacking == 0 {
+					sound++
+					on[MachineOf(c.Server)]++
+				}
+			}
+		}
+		// The list may be cut short. A set without a primary has been deleted, or is not on record yet.
+		if set.Set != 0 && n == int(set.Data+set.Parity) && slices.ContainsFunc(volumes[:n], func(v client.Volume) bool { return v.Primary != "" }) {
+			all = append(all, Margin{lossesWithin(sound-int(set.Data), on),
+				fmt.Sprintf("Some large objects have %d of their %d pieces, on %s.", sound, n, amount.Of(len(on), "machine"))})
+		}
+		volumes = volumes[n:]
+	}
+	return all
+}
+
+// lossesWithin returns how many of some machines may fail if so many of their pieces are spare.
+func lossesWithin(spare int, on map[string]int) (losses int) {
 	for _, lost := range slices.Backward(slices.Sorted(maps.Values(on))) { // the worst machine first
 		if spare -= lost; spare < 0 {
 			break
 		}
-		m.Losses++
+		losses++
 	}
-	return m
+	return losses
 }
 
 // MachineOf returns the host of an address. Servers on loopback stand for the machines of a trial, so each one counts.

@@ -105,3 +105,18 @@ func TestMachineMayStopOnlyWithAMargin(t *testing.T) {
 		}
 	}
 }
+
+func TestMarginOfASet(t *testing.T) {
+	s := healthyStore()
+	var volumes []client.Volume
+	for _, server := range []string{"a:1", "a:2", "b:1", "b:2", "c:1", "c:2"} {
+		volumes = append(volumes, client.Volume{Primary: server, Column: wire.Column{Set: 1, Data: 4, Parity: 2},
+			Copies: []client.VolumeCopy{{Server: server, FileCount: 1}}})
+	}
+	for lacking, want := range []int{1, 0} {
+		volumes[0].Gaps.Lacking = uint32(lacking)
+		if got := MachineMargin(&s.ClusterStatus, &s.Overview, volumes, nil); got.Losses != want {
+			t.Errorf("with %d gaps: %+v, want %d", lacking, got, want)
+		}
+	}
+}

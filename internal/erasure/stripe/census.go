@@ -164,8 +164,11 @@ func (c *census) heardAll() bool {
 // isDead reports whether a stripe is proved to be deleted, or never to have been acknowledged. An acknowledged stripe was in all columns,
 // and a set bears the loss of m fragments. So no current column may have the key, and more than m must lack it without an excuse.
 func (c *census) isDead(h *holders) bool {
-	witnesses := c.heard & c.current &^ (c.open | c.unsure | h.skipped)
-	return h.have&c.current == 0 && c.positions(witnesses) > int(c.Column.Parity)
+	sure := c.heard & c.current &^ (c.open | c.unsure)
+	// Columns also skip a stripe that is half deleted. If a former column still has that key, the excuse would keep the column for ever.
+	// So no excuse counts once all current columns lack the key, and the former columns are too few to give it.
+	hopeless := sure == c.current && c.heardAll() && c.failure == nil && c.positions(h.have&^h.damaged) < int(c.Column.Data)
+	return h.have&c.current == 0 && (hopeless || c.positions(sure&^h.skipped) > int(c.Column.Parity))
 }
 
 // isOver reports whether a key needs neither a fragment nor a place among the skipped keys.

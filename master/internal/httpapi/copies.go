@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/valyala/fasthttp"
@@ -56,6 +57,10 @@ func (r *copiesRequest) names(v *state.Volume) bool {
 	return node.Served(v) && (r.id == 0 || v.ID == r.id) && (r.collection == nil || v.Collection == *r.collection)
 }
 
+func (r *copiesRequest) selectsSet(s *state.Set) bool {
+	return r.id == 0 && (r.collection == nil || s.Collection == *r.collection) && (r.from == nil || s.Placement == *r.from)
+}
+
 // isUnderWay reports whether a volume is being changed as the request says.
 func (r *copiesRequest) isUnderWay(v *state.Volume) bool {
 	return r.names(v) && v.Change.Pending() && v.Change.Wanted == r.to
@@ -77,7 +82,13 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 			volumes = append(volumes, v)
 		}
 	}
-	switch {
+	for set := range h.Term.Machine.View().Sets() {
+		found = found || r.selectsSet(set)
+	}
+	switch err := cmp.Or(h.Term.RefuseColumn(r.id), h.Redundancy.Sets.CheckPlacement(r.to, r.selectsSet)); {
+	case err != nil:
+		h.api.fail(ctx, err)
+		return
 	case !found && r.id != 0:
 		h.api.fail(ctx, fmt.Errorf("volume %d %w", r.id, node.ErrNotFound))
 		return

@@ -89,6 +89,9 @@ func (h statusRoutes) reportColumn(server string, info wire.VolumeInfo) CopyRepo
 		r.Members = []string{r.Primary}
 	}
 	if c.Holder != state.ServerID(server) || c.Epoch != info.Column.Epoch {
+		if c.Holder == state.ServerID(server) { // clients tell an orphan replica by the members
+			r.Members = []string{}
+		}
 		r.Reason = "it has been replaced. The masters delete it when it has no piece that is still needed"
 		return r
 	}

@@ -35,7 +35,7 @@ type Server struct {
 	Outdated         bool // it lacks wire.Shards.Feeds
 	Draining         bool
 	Paused           bool // its drain would be refused now
-	FreeSlots        int
+	Slots, FreeSlots int
 	Up               bool        // it has reported, or a new leader still expects its report
 	Free             space.Free  // without the claims of jobs: see Facts.free
 	Disks            []wire.Disk // as it has last reported them

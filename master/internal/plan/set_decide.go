@@ -113,7 +113,7 @@ func (d *setDecision) updated(position int) state.Column {
 }
 
 func (d *setDecision) mayLeave(position int) bool {
-	return d.holder(position).Draining || d.excess(d.Set.Holders()) > 0
+	return d.holder(position).Draining || d.excess(d.Set.Holders()) > 0 && !d.placer(d.Set.Placement, nil).outgrown(d.Set.Scheme)
 }
 
 func (d *setDecision) tend() {
@@ -257,8 +257,10 @@ func (d *setDecision) complete(position int) {
 		return
 	}
 	d.Remembers = true
-	last := d.Memory.compared[position]
-	if !slices.Equal(last.among, d.appearances()) || d.Now.Sub(last.at) >= recomparePulses*d.Pulse || d.isUnchecked(position) {
+	last, allSound := d.Memory.compared[position], d.count(d.isSound) == len(d.Set.Columns)
+	// A comparison that covers a former column reads all fragments. It is not repeated while its result is of no use.
+	outdated := d.Now.Sub(last.at) >= recomparePulses*d.Pulse && (allSound || hasGaps(r) || len(last.covered) == 0)
+	if !slices.Equal(last.among, d.appearances()) || outdated || d.isUnchecked(position) {
 		if sources, positions := d.sources(r); positions >= d.Set.Scheme.Data {
 			s := d.command(CompleteColumn, r, wire.StepComplete, r.Column.Phase, "checking")
 			s.Orders[0].Sources, s.Orders[0].Class, s.Need = sources, d.repairClass(), &Need{units: CopyUnits / 4, yields: !hasGaps(r)}
@@ -267,8 +269,7 @@ func (d *setDecision) complete(position int) {
 	}
 	// The proof that a key is dead rests on the other columns. So they all have to be sound.
 	for _, former := range formers {
-		if d.count(d.isSound) == len(d.Set.Columns) &&
-			slices.Contains(last.covered, wire.ColumnSource{ID: former.ID, Server: former.Server, Epoch: former.Column.Epoch, Former: true}) {
+		if allSound && slices.Contains(last.covered, wire.ColumnSource{ID: former.ID, Server: former.Server, Epoch: former.Column.Epoch, Former: true}) {
 			d.command(DiscardColumn, former, wire.StepDiscard, wire.ColumnFormer, "deleting the former")
 		}
 	}

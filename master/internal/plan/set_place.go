@@ -67,9 +67,13 @@ func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
 	return state.Scheme{}, ErrNoStripes
 }
 
-// takesColumn reports whether a server can create a column now, if it has the space.
-func takesColumn(s *Server) bool {
-	return s.Presence >= Unknown && s.Columns && !s.Draining && s.FreeSlots > 0
+// takesColumn reports whether a server can create a column now, if it has the space and a slot.
+func takesColumn(s *Server) bool { return s.Presence >= Unknown && s.Columns && !s.Draining }
+
+// keptSlots returns the free slots that new sets leave on a server: for small objects, for degraded writes and for repairs.
+func keptSlots(s *Server) int {
+	const fewest, share, most = 2, 4, 8
+	return min(max(s.Slots/share, fewest), most)
 }
 
 // WantedSets returns how many sets of a scheme take the stripes of one wish at a time.
@@ -103,10 +107,10 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 		return nil, errors.New("several disks are down or full")
 	}
 	holders := w.spread(c, scheme, busy, func(s *Server) bool {
-		return takesColumn(s) && s.Free.With(claims[string(s.Name)]).Takes(s.Free.Volume/shareOfFullSize)
+		return takesColumn(s) && s.FreeSlots > keptSlots(s) && s.Free.With(claims[string(s.Name)]).Takes(s.Free.Volume/shareOfFullSize)
 	})
 	if holders == nil {
-		return nil, fmt.Errorf("%s needs %d disks that are up and upgraded, with free space and a free slot", scheme, scheme.Shards())
+		return nil, fmt.Errorf("%s needs %d disks that are up and upgraded, with free space and several free slots", scheme, scheme.Shards())
 	}
 	// Reads leave parity alone, so it goes to the disks that have the least of it.
 	slices.SortStableFunc(holders, func(a, b state.ServerID) int { return cmp.Compare(parities[b], parities[a]) })
@@ -179,8 +183,9 @@ func (f *SetFacts) placesFor(position int, better bool) []*Server {
 		near := f.Set.Placement.DataCenters > 0 || slices.ContainsFunc(others, func(name state.ServerID) bool { return f.Server(name).DataCenter == s.DataCenter })
 		// A holder whose own column is being replaced counts too, because that rebuild may be given up.
 		taken := slices.Contains(others, s.Name) || s.Name != own.Holder && slices.Contains(f.Set.Holders(), s.Name)
-		hasSlot := takesColumn(s) || !s.Draining && s.Presence >= Unknown && (hasOlder(s) || s.Name == own.Target)
-		return near && !taken && hasSlot && f.excess(append(slices.Clip(others), s.Name)) <= most
+		// A nearly full disk reports no free slot, but has one for the column that it had before.
+		hasSlot := s.FreeSlots > 0 || hasOlder(s) || s.Name == own.Target || s.Name == own.Holder
+		return near && !taken && takesColumn(s) && hasSlot && f.excess(append(slices.Clip(others), s.Name)) <= most
 	}
 	p := f.placer(f.Set.Placement, f.Memory.avoid)
 	apart := p.ranking(others, false)

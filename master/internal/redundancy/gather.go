@@ -56,7 +56,7 @@ func (c *Controller) survey() *plan.Cluster {
 			return
 		}
 		at := &plan.Server{Name: state.ServerID(s.Name), Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, Presence: plan.Ready, Up: true,
-			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks}
+			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, Slots: s.Max, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks}
 		all[at.Name], at.Outdated = at, c.inventory.isOutdated(at.Name)
 		now.Depleted = now.Depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.Name) {

@@ -129,17 +129,18 @@ func (o *Openings) Fallback() (why string) {
 		if sets, _ := o.assignable(w); len(sets) > 0 {
 			continue
 		}
-		if _, err := o.place(w); err != nil && !errors.Is(err, plan.ErrNoStripes) || err == nil && errors.Is(failure, errNotCreated) {
+		if _, err := o.place(w, 0); err != nil && !errors.Is(err, plan.ErrNoStripes) || err == nil && errors.Is(failure, errNotCreated) {
 			why = max(why, cmp.Or(err, failure).Error())
 		}
 	}
 	return why
 }
 
-func (o *Openings) place(w plan.SetWish) (*state.Set, error) {
+// place leaves a slot on each server for each of some other sets that are being created.
+func (o *Openings) place(w plan.SetWish, others int) (*state.Set, error) {
 	t, servers := o.sets.c.term, o.sets.c.look()
 	for _, s := range servers.Servers {
-		s.Columns = s.Columns && !o.isSuspect(s.Name)
+		s.Columns, s.FreeSlots = s.Columns && !o.isSuspect(s.Name), s.FreeSlots-others
 	}
 	return w.NewSet(servers, t.Machine.View().Sets(), t.Ledger.Sum())
 }
@@ -155,7 +156,7 @@ func (o *Openings) grow(w plan.SetWish) error {
 	if _, enough := o.assignable(w); enough {
 		return nil
 	}
-	set, err := o.place(w)
+	set, err := o.place(w, o.creations.Len()-1)
 	if err == nil {
 		if err = o.create(set); err != nil {
 			err = fmt.Errorf("%w: %w", errNotCreated, err)

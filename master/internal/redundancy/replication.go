@@ -73,10 +73,8 @@ func (c *Controller) Replicate(volumes []*state.Volume, p blob.Placement, dry bo
 func (c *Controller) CheckRaise(from, to blob.Placement, losses int) (moreBytes uint64, err error) {
 	servers := c.look()
 	servers.Flag, servers.Wide = c.term.ErasurePolicyFor(losses)
-	for f := range c.Sets.all(servers) {
-		if err := f.CheckPlacement(to); err != nil && f.Set.Placement == from {
-			return 0, err
-		}
+	if err := c.Sets.CheckPlacement(to, func(s *state.Set) bool { return s.Placement == from }); err != nil {
+		return 0, err
 	}
 	return servers.CheckRaise(from, to, c.everything(servers))
 }

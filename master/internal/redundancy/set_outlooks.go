@@ -96,3 +96,13 @@ func (s *Sets) admitVacuum(set *state.Set, id blob.VolumeID) error {
 	}
 	return nil
 }
+
+// CheckPlacement returns ErrRefused if one of the selected sets survives less than another placement. Sets are not converted.
+func (s *Sets) CheckPlacement(p blob.Placement, selects func(*state.Set) bool) error {
+	for f := range s.all(s.c.look()) {
+		if err := f.CheckPlacement(p); err != nil && f.Set.Placement != p && selects(f.Set) {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,277 @@
+package plan
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"weed/internal/blob"
+	"weed/internal/test/thin"
+	"weed/internal/wire"
+	"weed/master/state"
+)
+
+var setSeeds = flag.Int("sets.seeds", 60, "how many histories TestSetSimulator runs")
+
+// A setBug breaks the invariant of docs/design/stripes.md with its number.
+type setBug string
+
+const (
+	quorumIsEnough            setBug = "1: a row names a stripe of which k fragments are stored"
+	keysAreOverwritten        setBug = "2: a put replaces a fragment"
+	rowsShareAStripe          setBug = "3: the copy of an object shares its stripe"
+	fragmentsMatchByOffset    setBug = "4: a rebuild matches fragments by their places in the logs"
+	repairDeletesSkippedKeys  setBug = "5: a repair deletes the keys that too few columns have"
+	computedBytesGoUnverified setBug = "6: computed bytes are sent unverified"
+	ordinaryRequestsPass      setBug = "7: a column serves ordinary requests"
+	putsIgnoreFences          setBug = "8: a column takes puts in any epoch and phase"
+	silentSourcesSeemEmpty    setBug = "9: a rebuild goes on without k sources"
+	formersGoUncompared       setBug = "9: a former column is deleted without a comparison"
+	returnsGoUnnoticed        setBug = "the leader trusts a column that has come back"
+)
+
+// setSim runs the planner, the state machine, the topology and the rules of package stripe, with real parity.
+type setSim struct {
+	rng    *rand.Rand
+	bug    setBug
+	scheme state.Scheme
+	now    time.Time
+	calm   bool // nothing fails any more
+	err    error
+	seen   map[string]int
+
+	machine *state.Machine
+	setLeader
+	firsts []blob.VolumeID // of all sets that have ever existed
+	late   []ColumnOrder
+
+	holders []*simHolder
+	doomed  map[wire.ColumnSource]bool // former columns that were reported as covered
+
+	assigned            []*state.Set
+	lastKey             blob.Key
+	writes, rows, drops []*simStripe
+}
+
+func newSetSim(seed uint64, bug setBug, seen map[string]int) *setSim {
+	w := &setSim{rng: rand.New(rand.NewPCG(seed, 1)), bug: bug, seen: seen, now: time.Unix(1e9, 0), machine: state.New(), doomed: map[wire.ColumnSource]bool{}}
+	w.scheme = anyOf(w, []state.Scheme{{Data: 2, Parity: 1}, {Data: 2, Parity: 2}, {Data: 3, Parity: 2}, {Data: 4, Parity: 2}})
+	for i := range w.scheme.Shards() + w.rng.IntN(3) {
+		w.holders = append(w.holders, &simHolder{name: simName(i), life: 1, disk: simDisk{}})
+	}
+	w.elect()
+	return w
+}
+
+func anyOf[T any](w *setSim, all []T) (one T) {
+	if len(all) > 0 {
+		one = all[w.rng.IntN(len(all))]
+	}
+	return one
+}
+
+func without[T comparable](all []T, one T) []T {
+	return slices.DeleteFunc(all, func(other T) bool { return other == one })
+}
+
+func (w *setSim) failf(format string, args ...any) {
+	if w.err == nil {
+		w.err = fmt.Errorf("%s%s", fmt.Sprintf(format, args...), w.describe())
+	}
+}
+
+// describe lists the sets that are not at rest, with their columns.
+func (w *setSim) describe() (text string) {
+	for set := range w.machine.View().Sets() {
+		f := w.facts(w.survey(), set.First)
+		if o := DecideSet(f); o.IsAtRest() || w.bug != "" {
+			continue
+		}
+		text += fmt.Sprintf("\n%s %v", set.Scheme, set.Columns)
+		for _, r := range f.Reports {
+			if c := w.holder(state.ServerID(r.Server)).disk[blob.VolumeID(r.ID)]; c != nil {
+				text += fmt.Sprintf("\n%d on %s: epoch %d, phase %d, keys %d, damaged %d, skipped %d", r.ID, r.Server, c.Epoch, c.Phase,
+					inOrder(c.fragments), inOrder(c.damaged), c.result.Skipped)
+			}
+		}
+	}
+	return text
+}
+
+// meanwhile is an event that may also come in the middle of a rebuild.
+func (w *setSim) meanwhile() {
+	switch h, n := anyOf(w, w.holders), w.rng.IntN(100); {
+	case n < 30:
+		w.write()
+	case n < 48:
+		w.drop()
+	case n < 64:
+		w.pulse()
+	case n < 82:
+		h.down = false
+	case n < 85:
+		h.down, h.life = true, h.life+1
+	case n < 94:
+		anyOf(w, []func(){w.read, w.read, w.confuse, w.copyRow, h.scrub})()
+	default:
+		anyOf(w, []func(){w.deleteRow, w.deleteRow, w.deleteRow, w.crashGateway, w.elect})()
+	}
+}
+
+func (w *setSim) event() {
+	switch n := w.rng.IntN(500); {
+	case n < 220:
+		w.meanwhile()
+	case n < 420:
+		w.advance()
+	case n < 470:
+		w.round()
+	case n < 490:
+		w.assign()
+	case n < 496 && len(w.late) > 0:
+		w.obey(anyOf(w, w.late))
+	case n >= 496 && n < 499:
+		anyOf(w, w.holders).draining = w.rng.IntN(2) == 0
+	case n == 499 && w.rng.IntN(3) == 0:
+		w.loseRecords()
+	}
+}
+
+// harm loses a disk, brings an older disk back, or damages a fragment, unless that is more than the scheme promises to survive.
+func (w *setSim) harm() {
+	h := anyOf(w, w.holders)
+	before := *h
+	switch n := w.rng.IntN(5); {
+	case n == 0:
+		h.olderDisk = h.disk.clone()
+	case n == 1:
+		h.disk, h.olderDisk, h.life = simDisk{}, h.disk, h.life+1
+	case n == 2 && h.olderDisk != nil:
+		h.disk, h.olderDisk, h.life = h.olderDisk, h.disk, h.life+1
+	default:
+		h.disk = h.disk.clone()
+		if c := h.disk[anyOf(w, inOrder(h.disk))]; c != nil && len(c.fragments) > 0 {
+			key := anyOf(w, inOrder(c.fragments))
+			f := c.fragments[key]
+			f.Data = append([]byte{f.Data[0] + 1}, f.Data[1:]...)
+			c.fragments[key] = f
+		}
+	}
+	tooFew := func(s *simStripe) bool {
+		return s.refused == 0 && min(w.kept(s), w.recorded(s))+len(s.unsent) < w.scheme.Data
+	}
+	tooNarrow := func(first blob.VolumeID) bool {
+		f := &SetFacts{Set: w.machine.View().SetOf(first)}
+		return !w.machine.View().Removed(first) && (f.Set == nil || w.scheme.Data > f.count(func(i int) bool {
+			c := w.holder(f.Set.Columns[i].Holder).disk[f.Set.VolumeID(i)]
+			return c != nil && c.Epoch == f.Set.Columns[i].Epoch
+		}))
+	}
+	if slices.ContainsFunc(w.rows, tooFew) || slices.ContainsFunc(w.writes, tooFew) || slices.ContainsFunc(w.firsts, tooNarrow) {
+		*h = before
+	}
+}
+
+// safely runs something that must not cost a live stripe any fragment.
+func (w *setSim) safely(do func()) {
+	before := make(map[*simStripe]int, len(w.rows))
+	for _, s := range w.rows {
+		before[s] = w.kept(s)
+	}
+	do()
+	for _, s := range w.rows {
+		if n := w.kept(s); n < max(before[s], w.scheme.Data) || w.machine.View().Removed(s.set.First) {
+			w.failf("the stripe %d had %d fragments, and has %d, or its set is deleted", s.key, before[s], n)
+		}
+	}
+}
+
+// errRestless does not count as the discovery of a planted bug, which has to harm data.
+var errRestless = errors.New("the sets do not come to rest")
+
+// settle ends all failures. The sets must then come to rest, with each live stripe in each column, and without former columns.
+func (w *setSim) settle() {
+	w.calm = true
+	w.crashGateway()
+	for _, h := range w.holders {
+		h.down, h.draining = false, false
+		h.scrub()
+	}
+	for turn := 0; w.err == nil; turn++ {
+		for len(w.running) > 0 {
+			w.safely(w.advance)
+		}
+		if turn%10 == 9 {
+			w.collect()
+			w.now = w.now.Add(recomparePulses * time.Second)
+		}
+		if w.pulse(); w.round() {
+			break
+		}
+		if turn == 100 {
+			w.err = fmt.Errorf("%w%s", errRestless, w.describe())
+		}
+	}
+	for _, s := range w.rows {
+		if n := w.recorded(s); n < w.scheme.Shards() {
+			w.failf("all seems well, but the stripe %d has only %d fragments", s.key, n)
+		}
+	}
+	spare := -w.machine.View().SetCount() * w.scheme.Shards()
+	for _, h := range w.holders {
+		spare += len(h.disk)
+	}
+	if spare != 0 {
+		w.failf("%d columns too many are left", spare)
+	}
+	w.calm = false
+}
+
+func (w *setSim) run() error {
+	for i := 1; i <= 1200 && w.err == nil; i++ {
+		if w.safely(w.event); w.rng.IntN(30) == 0 {
+			w.harm()
+		}
+		if i%400 == 0 {
+			w.settle()
+		}
+	}
+	return w.err
+}
+
+func TestSetSimulator(t *testing.T) {
+	seen := map[string]int{}
+	for seed := range uint64(thin.Of(*setSeeds)) {
+		if err := newSetSim(seed, "", seen).run(); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+	for _, what := range []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records"} {
+		if seen[what] == 0 {
+			t.Errorf("no history has a %s", what)
+		}
+	}
+	t.Log(seen)
+}
+
+func TestSetSimulatorFindsPlantedBugs(t *testing.T) {
+	thin.Omit(t)
+	firstSeeds := map[setBug]uint64{formersGoUncompared: 210, putsIgnoreFences: 28} // where a rare bug was last found. That only saves time
+	for _, bug := range []setBug{quorumIsEnough, keysAreOverwritten, rowsShareAStripe, fragmentsMatchByOffset, repairDeletesSkippedKeys,
+		computedBytesGoUnverified, ordinaryRequestsPass, putsIgnoreFences, silentSourcesSeemEmpty, formersGoUncompared, returnsGoUnnoticed} {
+		t.Run(string(bug), func(t *testing.T) {
+			for seed := firstSeeds[bug]; seed < 2000; seed++ {
+				if err := newSetSim(seed, bug, map[string]int{}).run(); err != nil && !errors.Is(err, errRestless) &&
+					newSetSim(seed, "", map[string]int{}).run() == nil {
+					t.Logf("seed %d: %v", seed, err)
+					return
+				}
+			}
+			t.Error("the bug is not found")
+		})
+	}
+}
