@@ -108,6 +108,7 @@ func (s *testSet) volume(position int) *replica.Volume {
 func logOfColumn(position int) string { return fmt.Sprintf("/data/%d.dat", firstColumn+position) }
 
 func (s *testSet) spoil(st testStripe, position int) {
+	s.volume(position).Snapshot() // it completes the index file, without which no record counts as lost
 	offset, _ := s.volume(position).OffsetOf(st.key)
 	s.disks[position].Spoil(logOfColumn(position), offset+20_000, vfs.BadSector{})
 }
@@ -272,11 +273,15 @@ func TestColumnRepairsItsFragments(t *testing.T) {
 
 	lone := stripeOf(s.column, 9, noise(140_000, 9))
 	lone.put(n, 0).want(201)
-	s.volume(0).Snapshot() // only a record in the index file can be given up
 	s.spoil(lone, 0)
 	s.spoil(s.stripes[4], 0)
 	giveUp(1)
 	s.awaitFragment(s.stripes[4], 0)
+
+	s.nodes[2].stop()
+	s.nodes[3].stop()
+	s.spoil(s.stripes[0], 0)
+	giveUp(0) // the silent columns may come back
 }
 
 func TestScrubComparesAColumnWithItsSet(t *testing.T) {
