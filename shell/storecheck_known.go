@@ -70,7 +70,7 @@ func (c *storeCheck) awaitAgreement(ctx context.Context, e *Env, s *survey) {
 	foundLoss := r.LostCount > 0 || len(r.LostBlobs) > 0
 	foundAll := !foundLoss && len(r.Unchecked) == 0
 	lags := func(s *survey) bool {
-		return foundAll && s.has(problems.FilesLost) ||
+		return foundAll && (s.has(problems.FilesLost) || s.has(problems.StripesUnverified)) ||
 			foundLoss && len(r.LostVolumes) == 0 && !s.has(problems.FilesLost) && !s.has(problems.DiskDamaged)
 	}
 	for now, polls := *s, 0; lags(&now) && polls < agreePolls && pause.For(ctx, e.shell.pollEvery); polls++ {

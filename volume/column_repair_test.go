@@ -164,7 +164,7 @@ func TestColumnIsRebuiltDespiteBadSectorsDeletesAndVacuums(t *testing.T) {
 	for _, st := range s.stripes[:6] {
 		st.isIn(n, 5, "2")
 	}
-	if got := n.columnInfo(5); got.FileCount != 6 || got.Gaps != (wire.ColumnGaps{Skipped: 1}) || got.Column != columnOf(6, 2, 2, wire.ColumnClosed) {
+	if got := n.columnInfo(5); got.FileCount != 6 || got.Gaps.Skipped != 1 || got.Gaps.Lacking != 0 || got.Column != columnOf(6, 2, 2, wire.ColumnClosed) {
 		t.Errorf("after a power cut the column is %+v", got)
 	}
 }
@@ -292,7 +292,7 @@ func TestScrubComparesAColumnWithItsSet(t *testing.T) {
 	s.delete(s.stripes[0], 0)
 	s.scrub(0)
 	s.stripes[0].isIn(s.nodes[0], 0, "1")
-	s.awaitGaps(0, wire.ColumnGaps{Skipped: 1})
+	s.awaitGaps(0, wire.ColumnGaps{Skipped: 1, SkippedSum: 9})
 	s.delete(half, 1)
 	s.awaitGaps(0, wire.ColumnGaps{})
 

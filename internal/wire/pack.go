@@ -31,7 +31,7 @@ var errPacked = errors.New("malformed list of packed volumes")
 const MaxPacked = 1 << 18
 
 // maxPackedNumber is that of the last field of numbersOf.
-const maxPackedNumber = 30
+const maxPackedNumber = 31
 
 // numbersOf lists what is a number in a copy. Field n of a message is at n-1.
 func numbersOf(v *VolumeInfo) [maxPackedNumber]uint64 {
@@ -41,7 +41,7 @@ func numbersOf(v *VolumeInfo) [maxPackedNumber]uint64 {
 		uint64(v.CompactRevision), uint64(v.CompactFloor), v.LogLength, v.MaxKey, uint64(v.Disk), v.CopyEpoch, v.WholeIn,
 		uint64(p.SameRackCount), uint64(p.DiffRackCount), uint64(p.DiffDataCenterCount), v.Code, v.ShardedBytes, v.Holders,
 		uint64(v.ReadOnlyCauses), c.Set, c.Epoch, uint64(c.First), uint64(c.Data), uint64(c.Parity), uint64(c.Replication), uint64(c.Phase),
-		uint64(v.Gaps.Lacking), uint64(v.Gaps.Skipped),
+		uint64(v.Gaps.Lacking), uint64(v.Gaps.Skipped), uint64(v.Gaps.SkippedSum),
 	}
 }
 
@@ -53,7 +53,7 @@ func (v *VolumeInfo) setNumbers(n *[maxPackedNumber]uint64) {
 	v.ReplicaPlacement = ReplicaPlacement{SameRackCount: int(n[14]), DiffRackCount: int(n[15]), DiffDataCenterCount: int(n[16])}
 	v.Code, v.ShardedBytes, v.Holders, v.ReadOnlyCauses = n[17], n[18], n[19], ReadOnlyCauses(n[20])
 	v.Column = Column{Set: n[21], Epoch: n[22], First: uint32(n[23]), Data: uint8(n[24]), Parity: uint8(n[25]), Replication: uint8(n[26]), Phase: ColumnPhase(n[27])}
-	v.Gaps = ColumnGaps{Lacking: uint32(n[28]), Skipped: uint32(n[29])}
+	v.Gaps = ColumnGaps{Lacking: uint32(n[28]), Skipped: uint32(n[29]), SkippedSum: uint32(n[30])}
 }
 
 // PackVolumes appends copies to b in the packed form.

@@ -55,6 +55,8 @@ type ColumnGaps struct {
 	Lacking uint32 `json:"lacking,omitempty"`
 	// Skipped counts the keys that other columns have, but fewer than k. Such a stripe is half written, half deleted, or lost.
 	Skipped uint32 `json:"skipped,omitempty"`
+	// SkippedSum changes with those keys, also if their count stays.
+	SkippedSum uint32 `json:"skippedSum,omitempty"`
 }
 
 // SetLocation is where the columns of a set are. A lookup of any column has it in the field "set", also while columns are lost.

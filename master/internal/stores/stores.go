@@ -44,7 +44,8 @@ type Controller struct {
 	mu        sync.Mutex
 	exchanged bool // the other masters were asked for their records in this term
 	uses      map[user]use
-	redundant bool                // a volume has several copies
+	redundant bool // a volume has several copies
+	skipped   skippedKeys
 	warnings  []wire.StoreWarning // as of the last review; replaced, never changed
 }
 
@@ -94,7 +95,7 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 		u.applied = time.Time{}
 		verdict.LeavesFormer = slices.ContainsFunc(known, func(k wire.StoreRecord) bool { return r.Former.Is(&k) })
 		c.record(r, known)
-		verdict.Locked = c.release(r)
+		verdict.Locked, verdict.Skipped = c.release(r), c.skipped.order(r, now)
 	}
 	if delete(c.uses, who); !r.Leaves && verdict.Replaces == nil && len(c.uses) < maxUsers {
 		c.uses[who] = u

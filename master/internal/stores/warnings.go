@@ -91,6 +91,10 @@ func (c *Controller) review() {
 			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: amount.Number(lost) + " files and objects"})
 		}
 	}
+	c.skipped.note(c.skippedToken(), c.term.Now())
+	if owing := c.unverified(all); len(owing) > 0 {
+		warn(warningOf(wire.StoreUnverified, owing))
+	}
 	if siteTrouble != "" {
 		warn(wire.StoreWarning{Kind: wire.StoreSiteTrouble, Subject: siteTrouble})
 	}

@@ -1,0 +1,57 @@
+package stores
+
+import (
+	"testing"
+	"time"
+
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/state"
+)
+
+// skip has the holder of a column report skipped keys.
+func (f *fixture) skip(epoch uint64, gaps wire.ColumnGaps) {
+	f.t.Helper()
+	column := wire.VolumeInfo{ID: 1, Column: wire.Column{Set: 7, Epoch: epoch, First: 1, Data: 2, Parity: 1, Phase: wire.ColumnClosed}, Gaps: gaps}
+	f.Pass(time.Millisecond)
+	beat := &wire.Heartbeat{URL: "v:1", Sequence: uint64(f.Now().UnixMilli()), Max: 9, Full: true, Columns: true, Volumes: []wire.VolumeInfo{column}}
+	if _, err := f.Tree.Heartbeat(f.Now(), beat); err != nil {
+		f.t.Fatal(err)
+	}
+	f.Status()
+}
+
+func TestSkippedKeysWarnUntilTheStoreIsVerified(t *testing.T) {
+	f := begin(t)
+	column := state.Column{Holder: f.Join("v:1"), Epoch: 2, Promised: 2}
+	set := &state.Set{ID: 7, First: 1, Scheme: state.Scheme{Data: 2, Parity: 1}, State: state.ReadOnly, Columns: []state.Column{column, column, column}}
+	if _, err := node.Propose(f.Ctx, f.Store, state.PutSet(set)); err != nil {
+		t.Fatal(err)
+	}
+	report := func(stripes *wire.StripeReport, warnings ...string) uint64 {
+		t.Helper()
+		r := old
+		r.Stripes = stripes
+		token := f.Report(&r).Skipped
+		if f.warns(warnings...); (token != 0) != (len(warnings) > 0) {
+			t.Fatalf("%+v gets the token %d", stripes, token)
+		}
+		return token
+	}
+	f.skip(1, wire.ColumnGaps{Skipped: 1}) // a former column
+	report(&wire.StripeReport{})
+
+	f.skip(2, wire.ColumnGaps{Skipped: 1})
+	report(&wire.StripeReport{Drops: true})
+	f.Pass(dropTime)
+	judged := &wire.StripeReport{Judged: report(&wire.StripeReport{Drops: true}, wire.StoreUnverified)}
+	report(judged)
+
+	f.Controller = New(f.Term, f.book) // the store has not reported to the next leader yet
+	f.warns(wire.StoreUnverified)
+	report(judged)
+
+	f.skip(2, wire.ColumnGaps{Skipped: 1, SkippedSum: 5}) // another key
+	report(judged, wire.StoreUnverified)
+	report(nil)
+}
