@@ -87,7 +87,13 @@ func (b isolatedBench) startMinIOs(dir string) ([]*gateway, error) {
 		}
 		all = append(all, &gateway{process: p})
 	}
-	if err := b.waitFor(time.Minute, func() error { return newS3Client(all[0], 1).do(http.MethodPut, "", newS3Body(nil), skip) }); err != nil {
+	c := newS3Client(all[0], 1)
+	if err := b.waitFor(time.Minute, func() error {
+		if c.do(http.MethodHead, "", newS3Body(nil), skip) == nil { // an attempt that has failed may have created the bucket
+			return nil
+		}
+		return c.do(http.MethodPut, "", newS3Body(nil), skip)
+	}); err != nil {
 		return nil, err
 	}
 	return all, b.waitReady(all...)
