@@ -81,12 +81,22 @@ func (s *shelf) take(n int) (mapping, error) {
 	return newMapping(n)
 }
 
-// put keeps m, or gives it back to the kernel when the shelf is full.
+// put keeps m, or gives it back to the kernel when the shelf is full of its class. Other classes make way: otherwise the sizes of an
+// earlier load would fill the shelf for ever, and each later body would fault all its pages in.
 func (s *shelf) put(m mapping) {
 	index, _ := classOf(len(m.mem))
+	var surplus []mapping
 	s.mu.Lock()
-	keep := s.resident+m.resident <= s.most
-	if keep {
+	for other, list := range s.classes {
+		for other != index && len(list) > 0 && m.resident <= s.most && s.resident+m.resident > s.most {
+			last := list[len(list)-1]
+			list, surplus = list[:len(list)-1], append(surplus, last)
+			s.classes[other], s.resident = list, s.resident-last.resident
+		}
+	}
+	if s.resident+m.resident > s.most {
+		surplus = append(surplus, m)
+	} else {
 		if s.classes == nil {
 			s.classes = make(map[int][]mapping)
 		}
@@ -94,7 +104,7 @@ func (s *shelf) put(m mapping) {
 		s.resident += m.resident
 	}
 	s.mu.Unlock()
-	if !keep {
+	for _, m := range surplus {
 		m.unmap()
 	}
 }
