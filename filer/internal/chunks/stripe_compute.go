@@ -52,7 +52,7 @@ type siblings struct {
 	owner    *Store
 	set      *wire.SetLocation
 	layout   stripe.Layout
-	fid      blob.FileID // of any fragment
+	fid      blob.FileID // of the fragment to compute
 	failures []error     // by position
 }
 
@@ -95,9 +95,10 @@ func (b *siblings) compute(ctx context.Context, position int, buf []byte) ([]byt
 }
 
 // open returns the responses of k siblings, or of all that respond. It asks a further sibling for each that fails, and all when one is late.
+// If the fragment's own column was only late, it is asked too. Its response ends the wait, because a sibling may hang.
 func (b *siblings) open(ctx context.Context) (open []siblingResponse) {
 	untried, responses, inFlight := b.candidates(), make(chan siblingResponse), 0
-	late := time.NewTimer(b.owner.late.after / 2)
+	late := time.NewTimer(b.owner.late.after)
 	defer late.Stop()
 	for wanted := b.layout.Data; len(open) < b.layout.Data && inFlight+len(untried) > 0; {
 		for ; len(open)+inFlight < wanted && len(untried) > 0; untried = untried[1:] {
@@ -107,11 +108,18 @@ func (b *siblings) open(ctx context.Context) (open []siblingResponse) {
 		select {
 		case r := <-responses:
 			inFlight--
+			if r.err == nil && b.at(r.position) == b.fid {
+				_ = r.body.Close()
+				return open
+			}
 			if b.failures[r.position] = r.err; r.err == nil {
 				open = append(open, r)
 			}
 		case <-late.C:
 			wanted = b.layout.Shards()
+			if own := int(b.fid.Volume - b.layout.First); errors.Is(b.failures[own], client.ErrLate) {
+				untried = append(untried, own)
+			}
 		case <-ctx.Done():
 			return open
 		}
@@ -136,7 +144,7 @@ func (b *siblings) candidates() []int {
 
 func (b *siblings) request(ctx context.Context, position int, responses chan<- siblingResponse) {
 	r := siblingResponse{position: position}
-	r.body, r.header, r.err = b.owner.cfg.Client.Columns().Open(ctx, b.set, b.at(position), client.FragmentOptions{})
+	r.body, r.header, r.err = b.owner.askColumn(ctx, b.set, b.at(position), client.FragmentOptions{})
 	select {
 	case responses <- r:
 	case <-ctx.Done():

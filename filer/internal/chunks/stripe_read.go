@@ -55,7 +55,7 @@ func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocatio
 		return direct, failure
 	}
 	computed, err := s.compute(ctx, p, set, failure)
-	if err != nil && errors.Is(failure, client.ErrLate) { // the column may only be slow, and is the last way
+	if err != nil && errors.Is(failure, client.ErrLate) { // the column was only slow, or is the last way
 		if direct, failure = s.openInColumn(ctx, p, set, 0); failure == nil {
 			return direct, nil
 		}
@@ -67,24 +67,32 @@ func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocatio
 func (s *Store) openUnlessLate(ctx context.Context, p piece, set *wire.SetLocation) (source, error) {
 	host := set.Columns[p.chunk.Fragment.Position].URL
 	timeout, avoided := s.late.patience(set, host)
-	if avoided || p.interruptions >= mostInterruptions {
+	switch {
+	case p.interruptions >= mostInterruptions:
+		return nil, fmt.Errorf("%w: the responses of %s break off", client.ErrUnavailable, host)
+	case avoided:
 		return nil, fmt.Errorf("%w: %s is %w", client.ErrUnavailable, host, client.ErrLate)
 	}
-	began := time.Now()
-	d, err := s.openInColumn(ctx, p, set, timeout)
-	if err == nil || errors.Is(err, client.ErrLate) {
-		s.late.note(host, err != nil || time.Since(began) > s.late.after)
-	}
-	return d, err
+	return s.openInColumn(ctx, p, set, timeout)
 }
 
 // mostInterruptions is how many responses for a piece may break off before its column is avoided. A client that pauses also causes them.
 const mostInterruptions = 2
 
 func (s *Store) openInColumn(ctx context.Context, p piece, set *wire.SetLocation, timeout time.Duration) (source, error) {
-	d, _, err := s.cfg.Client.Columns().Open(ctx, set, p.chunk.FID, client.FragmentOptions{Range: p.byteRange(), Timeout: timeout})
+	d, _, err := s.askColumn(ctx, set, p.chunk.FID, client.FragmentOptions{Range: p.byteRange(), Timeout: timeout})
 	if err != nil {
 		return nil, err
 	}
 	return p.accept(d)
+}
+
+// askColumn is client.Columns.Open, and notes whether the server was late.
+func (s *Store) askColumn(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts client.FragmentOptions) (*client.Download, string, error) {
+	began := time.Now()
+	d, header, err := s.cfg.Client.Columns().Open(ctx, set, fid, opts)
+	if late := errors.Is(err, client.ErrLate) || time.Since(began) >= s.late.after; late || err == nil {
+		s.late.note(set.Columns[uint32(fid.Volume)-set.First].URL, late)
+	}
+	return d, header, err
 }

@@ -1,6 +1,7 @@
 package chunks
 
 import (
+	"context"
 	"crypto/md5"
 	"errors"
 	"fmt"
@@ -33,7 +34,9 @@ func writeStriped(t *testing.T, s *Store, content string, declared int) Pending 
 // readBack compares a range of a content.
 func readBack(t *testing.T, s *Store, in Pending, content string, from, to int) error {
 	t.Helper()
-	body, err := s.Open(t.Context(), "", in.Chunks, int64(from), int64(to-from))
+	ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second) // a hung server must not be waited for until the client gives up
+	defer cancel()
+	body, err := s.Open(ctx, "", in.Chunks, int64(from), int64(to-from))
 	if err != nil {
 		return err
 	}
@@ -179,27 +182,31 @@ func TestWrongSiblingIsReplacedAndReported(t *testing.T) {
 }
 
 func TestReadsSurviveHungColumns(t *testing.T) {
-	s, c := newStriped(t, 32*mib)
-	s.late.after = time.Second
-	content := fakecluster.RandomText(mib)
-	in := writeStriped(t, s, content, mib)
-	c.fail(map[int]fault{0: hung, 4: hung})
-	if err := readBack(t, s, in, content, 0, 100); err != nil {
-		t.Fatal(err)
+	for name, faults := range map[string]map[int]fault{"its own": {0: hung, 4: hung}, "the only sibling": {4: hung, 5: dead}, "no sibling is left": {4: dead, 5: dead}} {
+		t.Run(name, func(t *testing.T) {
+			s, c := newStriped(t, 32*mib)
+			s.late.after = 100 * time.Millisecond
+			content := fakecluster.RandomText(mib)
+			in := writeStriped(t, s, content, mib)
+			c.fail(faults)
+			s.late.note(c.set.Columns[0].URL, faults[0] == "") // a healthy column has been late once
+			if err := readBack(t, s, in, content, 0, 100); err != nil {
+				t.Fatal(err)
+			}
+			if faults[0] == hung && !s.late.has(c.set.Columns[0].URL) {
+				t.Error("the next read waits for the hung column again")
+			}
+		})
 	}
-	if _, avoided := s.late.patience(&c.set, c.set.Columns[0].URL); !avoided {
-		t.Error("the next read waits for the hung column again")
-	}
-	s.late.note(c.set.Columns[1].URL, true)
-	s.late.note(c.set.Columns[2].URL, true)
-	if timeout, avoided := s.late.patience(&c.set, c.set.Columns[0].URL); avoided || timeout != 0 {
-		t.Error("an overloaded store gets the reads of computed fragments")
-	}
-	// A column that was late is still read when nothing else is left.
-	s.late.note(c.set.Columns[2].URL, false)
-	c.fail(map[int]fault{4: dead, 5: dead})
-	if err := readBack(t, s, in, content, 0, mib); err != nil {
-		t.Error(err)
+}
+
+func TestLateServersAreAvoidedUnlessTooManyAreLate(t *testing.T) {
+	s, c := newStriped(t, mib)
+	for i, want := range []bool{true, true, false} {
+		s.late.note(c.set.Columns[i].URL, true)
+		if timeout, avoided := s.late.patience(&c.set, c.set.Columns[0].URL); avoided != want || timeout != 0 {
+			t.Errorf("with %d late servers: avoided %v, timeout %v", i+1, avoided, timeout)
+		}
 	}
 }
 
