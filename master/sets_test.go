@@ -300,3 +300,19 @@ func TestSetsLeaveSlotsForCopies(t *testing.T) {
 	s.expect("a warning", strings.Contains(s.overview().Unstriped, "free slots"))
 	s.assign("?collection=c")
 }
+
+func TestColumnOnAFailedDiskIsNoOnlyCopy(t *testing.T) {
+	s := startStriped(t, 1, 8)
+	s.fill()
+	for i, want := range []int{1, 2, 0} {
+		v := s.disks[i]
+		v.locked(func() { v.hb.Disks = []wire.Disk{{Dir: "/d", State: "failed", Volumes: 1}} })
+		v.edit(func(info *wire.VolumeInfo) {
+			info.ReadOnly, info.ReadOnlyCauses, info.SizeBytes = true, wire.ReadOnlyDisk, 9000
+		})
+		s.expect("columns that can be computed", strings.Count(s.get(wire.PathOverview).body, `"computable":1`) == want)
+	}
+	s.pulses(3, s.disks...)
+	s.wantMargin(-1, wire.TroubleStripesLost)
+	s.expect("sizes without the missed deletes", s.overview().Work[0].LeftBytes == 3000 && s.overview().Collections["c"].Bytes == 6000)
+}

@@ -112,8 +112,9 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
 	if l.owners[d.Dir] != d.Server {
 		f["disk"] = diskArguments(d.Server, d.Dir)
 	}
-	if d.Volumes > 0 {
-		f["volumes"] = amount.Of(d.Volumes, "volume")
+	onlyCopies := d.Volumes - d.Computable
+	if onlyCopies > 0 {
+		f["volumes"] = amount.Of(onlyCopies, "volume")
 	}
 	kind := DiskBroken
 	switch {
@@ -123,7 +124,7 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
 		kind = StateDiskBroken
 	case d.HoldsState:
 		kind = OnlyStateDiskBroken
-	case d.Volumes > 0:
+	case onlyCopies > 0:
 		kind = OnlyCopyDiskBroken
 	}
 	p := New(kind, f)

@@ -86,7 +86,7 @@ var faults = map[Kind]func(*store){
 	OnlyStateDiskBroken: func(s *store) { s.Members = s.Members[:1]; withDisk(wire.Disk{State: "failed", HoldsState: true})(s) },
 	StateDiskBroken:     withDisk(wire.Disk{State: "failed", HoldsState: true, Volumes: 1}),
 	OnlyCopyDiskBroken:  withDisk(wire.Disk{State: "read-only", Volumes: 1}),
-	DiskBroken:          withDisk(wire.Disk{State: "failed"}),
+	DiskBroken:          withDisk(wire.Disk{State: "failed", Volumes: 2, Computable: 2}),
 	DiskRemoved:         withDisk(wire.Disk{State: "missing", Use: wire.DiskRemoved}),
 	ServerDown:          func(s *store) { s.Servers[0].DownSince, s.Servers[0].Volumes = 1, 3 },
 	MasterForeign:       func(s *store) { s.Members[0].MissingSeconds, s.Members[0].Foreign = 1, true },

@@ -119,10 +119,19 @@ func (h statusRoutes) appendMissingColumn(away []CopyReport, id blob.VolumeID) [
 func (u *usage) addSet(f *plan.SetFacts) {
 	largest := &wire.VolumeInfo{}
 	for i := range f.Reports {
-		u.of(state.ServerID(f.Reports[i].Server)).Add(&f.Reports[i].VolumeInfo)
+		r := &f.Reports[i]
+		on := u.of(state.ServerID(r.Server))
+		on.Add(&r.VolumeInfo)
+		if r.Causes().Has(wire.ReadOnlyDisk) && r.Disk >= 0 && r.Disk < len(on.Disks) && f.HasEnoughIntact() {
+			on.Disks = slices.Clone(on.Disks) // they may be those of the topology
+			on.Disks[r.Disk].Computable++
+		}
 	}
 	for position := range f.Set.Columns {
 		info := &cmp.Or(f.Recorded(position), &topology.Column{}).VolumeInfo
+		if info.Causes().Has(wire.ReadOnlyDisk) { // it misses deletes and vacuums
+			continue
+		}
 		if share := garbageShare(info); share > 0 && share >= u.GarbageThreshold {
 			u.DueBytes, u.vacuumBytes = u.DueBytes+info.DeletedByteCount, u.vacuumBytes+info.SizeBytes
 		}

@@ -15,7 +15,7 @@ import (
 // usage sums up what the servers and the collections hold.
 type usage struct {
 	*wire.Overview
-	servers     map[state.ServerID]*wire.Usage
+	servers     map[state.ServerID]*wire.ServerOverview
 	losses      int
 	vacuumBytes uint64 // the size of the volumes that are due for a vacuum
 }
@@ -23,7 +23,7 @@ type usage struct {
 // addUsage adds the volume servers that are up, and all figures that need a pass over the volumes.
 func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 	t := h.Term
-	u := usage{Overview: o, servers: map[state.ServerID]*wire.Usage{}, losses: t.Machine.Survive().Losses}
+	u := usage{Overview: o, servers: map[state.ServerID]*wire.ServerOverview{}, losses: t.Machine.Survive().Losses}
 	var names []state.ServerID
 	t.Tree.WalkServers(func(s topology.ServerStatus) {
 		_, shardBytes := h.Redundancy.ShardsOn(state.ServerID(s.Name))
@@ -32,7 +32,7 @@ func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 		names = append(names, state.ServerID(s.Name))
 	})
 	for i, name := range names {
-		u.servers[name] = &o.Servers[i].Usage
+		u.servers[name] = &o.Servers[i]
 	}
 	counted := map[uint32]bool{} // of the volumes with copies that the planner does not count
 	others := slices.Compact(slices.Sorted(slices.Values(append(t.Tree.StrayIDs(1, math.MaxUint32), t.Records.Pending()...))))
@@ -78,11 +78,11 @@ func (u *usage) addPieces(f *plan.Facts) (counted bool) {
 }
 
 // of returns the sums of a server. A server that has only just joined is left out.
-func (u *usage) of(server state.ServerID) *wire.Usage {
+func (u *usage) of(server state.ServerID) *wire.ServerOverview {
 	if sum := u.servers[server]; sum != nil {
 		return sum
 	}
-	return new(wire.Usage)
+	return new(wire.ServerOverview)
 }
 
 func garbageShare(info *wire.VolumeInfo) float64 {

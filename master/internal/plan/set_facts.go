@@ -1,11 +1,13 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
+	"weed/internal/disk"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
@@ -149,13 +151,36 @@ func (f *SetFacts) holdsFragments() bool {
 	return slices.ContainsFunc(f.Reports, func(r topology.Column) bool { return r.FileCount > 0 })
 }
 
-// ColumnBytes returns the space that another column needs.
-func (f *SetFacts) ColumnBytes() (most int64) {
+// ColumnBytes returns the space that another column needs. A column that misses deletes counts only if there is no other.
+func (f *SetFacts) ColumnBytes() int64 {
+	var current, stale uint64
 	for i := range f.Reports {
 		r := &f.Reports[i]
-		most = max(most, int64(r.SizeBytes-min(r.SizeBytes, r.DeletedByteCount)))
+		if live := r.SizeBytes - min(r.SizeBytes, r.DeletedByteCount); r.Column.Phase == wire.ColumnFormer || r.Causes().Has(unwritable) {
+			stale = max(stale, live)
+		} else {
+			current = max(current, live)
+		}
 	}
-	return most
+	return int64(cmp.Or(current, stale))
+}
+
+// isWhole reports whether a column counts for the margin.
+func (f *SetFacts) isWhole(position int) bool {
+	c := f.condition(position)
+	return c == unlisted || c == intact && !hasGaps(f.Recorded(position))
+}
+
+// HasEnoughIntact reports whether all stripes can be read without the columns that are damaged or on broken disks.
+func (f *SetFacts) HasEnoughIntact() bool { return f.count(f.isWhole) >= f.Set.Scheme.Data }
+
+// mayBeRead is false for a column on a disk that has failed. Its server still reports it, in case some of it can be saved.
+func (f *SetFacts) mayBeRead(position int) bool {
+	r, disks := f.Recorded(position), f.holder(position).Disks
+	if r != nil && r.Disk >= 0 && r.Disk < len(disks) && disks[r.Disk].IsBroken() {
+		return disks[r.Disk].State == string(disk.ReadOnly)
+	}
+	return f.condition(position) < absent
 }
 
 // survives is Facts.survives for the worst stripe. Reports only count the gaps of each column, so all gaps are taken to be in one stripe.
@@ -165,12 +190,10 @@ func (f *SetFacts) survives() (machines, disks int) {
 	for position := range g.pieces {
 		g.pieces[position].on = f.holder(position)
 	}
-	machines, disks = g.margins(func(i int) bool {
-		return f.condition(i) == unlisted || f.condition(i) == intact && !hasGaps(f.Recorded(i))
-	})
+	machines, disks = g.margins(f.isWhole)
 	if disks < 0 {
-		there := f.count(func(i int) bool { return f.condition(i) < absent })
-		if lacks := f.count(func(i int) bool { return f.isReported(i) && f.Recorded(i).Gaps.Lacking > 0 }); there-min(lacks, 1) >= g.need {
+		there := f.count(f.mayBeRead)
+		if lacks := f.count(func(i int) bool { return f.isReported(i) && f.mayBeRead(i) && f.Recorded(i).Gaps.Lacking > 0 }); there-min(lacks, 1) >= g.need {
 			return 0, 0
 		}
 	}

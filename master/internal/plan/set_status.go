@@ -17,8 +17,8 @@ import (
 func (d *setDecision) explain() {
 	_, d.Margin = d.survives()
 	for position, c := range d.Set.Columns {
-		switch is := d.condition(position); {
-		case is == unlisted || is == intact && !hasGaps(d.Recorded(position)):
+		switch {
+		case d.isWhole(position):
 			d.Unchecked = d.Unchecked || d.isUnchecked(position)
 		case c.Holder == "":
 			d.Missing++
@@ -50,7 +50,7 @@ func (u *future) countSet(f *SetFacts) {
 		whole, garbage = append(whole, space.Piece{Server: r.Server, Bytes: r.SizeBytes}), append(garbage, space.Piece{Server: r.Server, Bytes: r.DeletedByteCount})
 	}
 	leaves := func(position int) bool {
-		return !f.isReported(position) || !u.account.Has(string(f.Set.Columns[position].Holder))
+		return f.condition(position) != intact || !u.account.Has(string(f.Set.Columns[position].Holder))
 	}
 	if u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
 		u.account.Rewrite(uint64(f.ColumnBytes())*uint64(f.Set.Scheme.Data), whole)
