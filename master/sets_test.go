@@ -316,3 +316,15 @@ func TestColumnOnAFailedDiskIsNoOnlyCopy(t *testing.T) {
 	s.wantMargin(-1, wire.TroubleStripesLost)
 	s.expect("sizes without the missed deletes", s.overview().Work[0].LeftBytes == 3000 && s.overview().Collections["c"].Bytes == 6000)
 }
+
+func TestPutsThatKeepFailingAreReported(t *testing.T) {
+	s := startStriped(t, 1, 8)
+	s.fill()
+	for _, want := range []bool{false, false, true} {
+		s.stripes(wire.AssignStripes{Collection: "c", Failed: 2})
+		s.expect("a warning only for lasting failures", strings.Contains(s.overview().Unstriped, s.disks[1].url) == want)
+		s.pass(15*time.Second, s.disks...)
+	}
+	s.pass(30*time.Second, s.disks...)
+	s.expect("the end of the warning", s.overview().Unstriped == "")
+}

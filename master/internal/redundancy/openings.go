@@ -33,6 +33,7 @@ type Openings struct {
 	creations async.Flights[plan.SetWish]
 	probes    async.Flights[state.ServerID]
 	suspects  sync.Map // the names of the servers that have failed a put, until they report
+	failing   failedPuts
 
 	mu       sync.Mutex
 	turn     int
@@ -53,6 +54,9 @@ func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) *state.Set {
 		o.await(o.probe(set.Columns[failed-set.First].Holder), suspectWait)
 	}
 	sets, enough := o.assignable(w)
+	if set := t.Machine.View().SetOf(failed); slices.Contains(sets, set) { // the report does not explain the failure
+		o.failing.note(set.Columns[failed-set.First].Holder, t.Now())
+	}
 	if !enough && !o.pauses(w) {
 		if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
 			o.await(creation, creationWait)
@@ -117,6 +121,9 @@ func (o *Openings) pauses(w plan.SetWish) bool {
 // Fallback says why writers have lately stored copies although they should store stripes, or "".
 func (o *Openings) Fallback() (why string) {
 	t := o.sets.c.term
+	if server := o.failing.lasting(t.Now()); server != "" {
+		return fmt.Sprintf("writes to %s keep failing or stalling, although that server is up: check its disk, and the network from the gateways", t.AddressOf(server))
+	}
 	o.mu.Lock()
 	failures := map[plan.SetWish]error{}
 	for w, f := range o.failures {
