@@ -54,20 +54,28 @@ func TestDisksReplaceOneThatHangs(t *testing.T) {
 	}
 }
 
-// stuckChild returns the id of the child process with a title, once one of its threads waits for a disk.
-func stuckChild(parent int, title string) (pid int, err error) {
+// childrenWith returns the ids of the child processes whose command lines have a text.
+func childrenWith(parent int, text string) (pids []int) {
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", parent))
 	for _, list := range lists {
 		children, _ := os.ReadFile(list) // the thread may have ended
 		for id := range strings.FieldsSeq(string(children)) {
-			if line, _ := os.ReadFile("/proc/" + id + "/cmdline"); !strings.Contains(string(line), "["+title+"]") {
-				continue
+			line, _ := os.ReadFile("/proc/" + id + "/cmdline")
+			if pid, err := strconv.Atoi(id); err == nil && strings.Contains(string(line), text) {
+				pids = append(pids, pid)
 			}
-			threads, _ := filepath.Glob("/proc/" + id + "/task/*/status")
-			for _, thread := range threads {
-				if status, _ := os.ReadFile(thread); strings.Contains(string(status), "State:\tD") {
-					return strconv.Atoi(id)
-				}
+		}
+	}
+	return pids
+}
+
+// stuckChild returns the id of the child process with a title, once one of its threads waits for a disk.
+func stuckChild(parent int, title string) (int, error) {
+	for _, pid := range childrenWith(parent, "["+title+"]") {
+		threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
+		for _, thread := range threads {
+			if status, _ := os.ReadFile(thread); strings.Contains(string(status), "State:\tD") {
+				return pid, nil
 			}
 		}
 	}

@@ -44,8 +44,18 @@ func TestS3Clients(t *testing.T) {
 	if *s3All {
 		clients = append(clients, s3LongClients...)
 	}
-	for _, scheme := range []string{"http", "https"} {
-		t.Run(scheme, func(t *testing.T) {
+	// How a body arrives and how it is stored have little to do with each other, so CI runs two of the four pairs.
+	stores := []string{"http-stripes", "https"}
+	if *s3All {
+		stores = append(stores, "http", "https-stripes")
+	}
+	for _, name := range stores {
+		start := startS3
+		scheme, striped := strings.CutSuffix(name, "-stripes")
+		if striped {
+			start = startStripedS3
+		}
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			cert, err := testcert.Write(t.TempDir())
 			if err != nil {
@@ -55,7 +65,7 @@ func TestS3Clients(t *testing.T) {
 			if scheme == "https" {
 				flags = []string{"-s3.cert=" + cert.CertFile, "-s3.key=" + cert.KeyFile}
 			}
-			url := scheme + "://" + startS3(t, flags...)
+			url := scheme + "://" + start(t, flags...)
 			for _, client := range clients {
 				t.Run(client, func(t *testing.T) {
 					t.Parallel()
