@@ -179,7 +179,7 @@ func TestFormerColumnStaysUntilItIsCovered(t *testing.T) {
 	s.delete(s.stripes[0], 1, 2)
 	s.spoil(s.stripes[1], 1)
 	s.ends(s.step(n, wire.StepRebuild, 0, 2), "")
-	if gaps := n.columnInfo(0).Gaps; gaps != (wire.ColumnGaps{Lacking: 1}) {
+	if gaps := n.columnInfo(0).Gaps; gaps.Lacking != 1 || gaps.Skipped != 1 {
 		t.Errorf("the gaps are %+v", gaps)
 	}
 	disk.Corrupt(logOfColumn(0), 1000, 1) // no read has met this damage

@@ -53,7 +53,7 @@ type Column struct {
 type ColumnGaps struct {
 	// Lacking counts the fragments that are damaged or missing here, and that are not repaired yet.
 	Lacking uint32 `json:"lacking,omitempty"`
-	// Skipped counts the keys that other columns have, but fewer than k. Such a stripe is half written, half deleted, or lost.
+	// Skipped counts the keys that other columns have, and that could not be computed. Such a stripe may be half written, half deleted, or lost.
 	Skipped uint32 `json:"skipped,omitempty"`
 	// SkippedSum changes with those keys, also if their count stays.
 	SkippedSum uint32 `json:"skippedSum,omitempty"`

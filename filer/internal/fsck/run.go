@@ -47,7 +47,7 @@ type Run struct {
 	result  wire.VerifyResult // used only by the goroutine that calls run
 	marks   *chunks.Marks
 
-	unreadable map[blob.FileID]bool // see Begin
+	unreadable map[blob.FileID]bool // see Begin and addKnownDamage
 	volumes    map[blob.VolumeID]*volumeState
 	candidates map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
 	found      int                        // number of candidates
@@ -136,6 +136,9 @@ func (v *Run) look(ctx context.Context) error {
 	}
 	for i := range volumes {
 		v.volumes[blob.VolumeID(volumes[i].ID)] = &volumeState{volume: &volumes[i]}
+		if err := v.addKnownDamage(ctx, &volumes[i]); err != nil {
+			v.fail("the damage in volume %d was not checked: %v", volumes[i].ID, err)
+		}
 	}
 	v.of.Store(int64(len(volumes)))
 	limit := cmp.Or(v.checker.KeysAtOnce, verifyKeys)

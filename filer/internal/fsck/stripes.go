@@ -67,6 +67,27 @@ func (s *suspect) addFragment(c *codec.Chunk) {
 	d.unlisted = append(d.unlisted, int(c.Fragment.Position))
 }
 
+// addKnownDamage puts the fragments in doubt that a column knows to be damaged. Its listing has them like any other.
+func (v *Run) addKnownDamage(ctx context.Context, column *client.Volume) error {
+	at := slices.IndexFunc(column.Copies, func(c client.VolumeCopy) bool { return !c.Stray })
+	if at < 0 || column.Gaps.Lacking == 0 {
+		return nil
+	}
+	for after := uint64(0); len(v.unreadable) <= 2*wire.MaxUnreadable; {
+		var page wire.ColumnKeys
+		path := fmt.Sprintf("%s?volumeId=%d&set=%d&epoch=%d&after=%d", wire.PathColumnKeys, column.ID, column.Column.Set, column.Column.Epoch, after)
+		err := v.checker.Client.GetJSON(ctx, column.Copies[at].Server, path, &page)
+		for _, key := range page.Damaged {
+			v.unreadable[blob.FileID{Volume: blob.VolumeID(column.ID), Key: blob.Key(key)}] = true
+		}
+		if err != nil || page.Next <= after {
+			return err
+		}
+		after = page.Next
+	}
+	return errors.New("more fragments are damaged than one run checks")
+}
+
 // examineStripes finds the fates of the suspects' fragments.
 func (v *Run) examineStripes(ctx context.Context) error {
 	var doubts []*doubt

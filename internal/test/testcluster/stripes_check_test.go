@@ -152,6 +152,16 @@ func TestCheckJudgesStripes(t *testing.T) {
 	s.await(http.MethodDelete, "/lost", "")
 	s.awaitShell(s.m, "fs.verify", "Clean")
 
+	// The listings have both damaged fragments, and a read has told their servers.
+	rotten := s.putStriped("rotten")
+	for _, c := range rotten[:2] {
+		s.damage(c)
+	}
+	if a := s3Do(s.m.s3, http.MethodGet, objectBucket+"/rotten", ""); a.Status == http.StatusOK {
+		t.Errorf("a lost stripe gives %d bytes", len(a.Body))
+	}
+	s.awaitFailure("fs.verify", "/bkt/rotten: misses 2 of 3")
+
 	backup := testcluster.Start(t, "backup", "-all", "-server="+s.m.at.Addr, "-secretFile="+s.secret, "-to="+filepath.Join(t.TempDir(), "backup"))
 	if code := backup.Wait(); code == 0 || !strings.Contains(backup.Log(), "this store has stripes") {
 		t.Errorf("a backup: exit code %d", code)
@@ -169,8 +179,7 @@ func TestLostStripesAreNeverHealth(t *testing.T) {
 	// The rebuild skips the key, and all columns are up afterwards. Nobody asks for a check.
 	lost := s.putStriped("lost")
 	s.filer.Term()
-	s.remove(lost[0])
-	s.remove(lost[1]) // so no comparison can repair the stripe before the server dies
+	s.damage(lost[0]) // so two columns still list the key
 	dead, _ := s.holder(lost[1])
 	dead.Kill()
 	s.awaitFailure("status", "incomplete stripes")

@@ -12,7 +12,7 @@ import (
 // dropTime is how long skipped keys may wait for the pending deletions of a store. A busy store always has some.
 const dropTime = 30 * time.Second
 
-// skippedKeys are the keys that fewer than k columns have. All columns may be up and complete while such a stripe of an object is lost.
+// skippedKeys are the keys that a column could not compute. All columns may be up and complete while such a stripe of an object is lost.
 type skippedKeys struct {
 	token uint64    // changes with the keys; 0 without any
 	since time.Time // of the first change that not all stores have judged, or zero

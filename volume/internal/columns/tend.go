@@ -53,10 +53,11 @@ func (w *Worker) Gaps(v *replica.Volume) wire.ColumnGaps {
 	}
 	var missing int
 	w.edit(v, func(s *state) { missing = s.lacking })
-	gaps := wire.ColumnGaps{Lacking: uint32(missing + w.damage.CountDamaged(v)), Skipped: uint32(max(len(stored.Skipped)-missing, 0))}
-	for i := 0; i < len(stored.Skipped) && gaps.Skipped > 0; i++ {
+	// A key that k columns list counts twice. It awaits its repair, but their fragments may be damaged, and then its stripe is lost.
+	gaps := wire.ColumnGaps{Lacking: uint32(missing + w.damage.CountDamaged(v)), Skipped: uint32(len(stored.Skipped))}
+	for _, key := range stored.Skipped {
 		const prime = 16777619
-		gaps.SkippedSum = gaps.SkippedSum*prime + uint32(stored.Skipped[i])
+		gaps.SkippedSum = gaps.SkippedSum*prime + uint32(key)
 	}
 	if hasLostKeys(v) {
 		gaps.Lacking = max(gaps.Lacking, 1)
