@@ -309,7 +309,7 @@ sim-space: ## [Faults] let the masters' controllers fill, repair and change simu
 faults: ## [Faults] fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
 	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/test/voltest -faults.all -model.seeds=100
 
-CHAOS_TESTS := Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos|RestoreOutlivesADisk|ClockJumpsUnder
+CHAOS_TESTS := Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos|StripesChaos|RestoreOutlivesADisk|ClockJumpsUnder
 # The other tests that have a bound on real time, which only this target enforces.
 TIMED_TESTS := ServersFollow|ServerDiesAsLeadersChange|ClusterFromFlags|StartInAnyOrder|HeartbeatsLeaveAMasterThatHangs
 

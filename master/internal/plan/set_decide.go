@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -194,7 +195,7 @@ func (d *setDecision) replace(position int) bool {
 	switch {
 	case d.needsSuccessor(position), c == intact && holder.Draining:
 		if places = d.placesFor(position, false); places == nil {
-			b.Stuck = d.noPlace()
+			b.Stuck = fmt.Sprintf("the pieces of %s have no place: %s", cmp.Or(holder.Address, "a lost disk"), d.noPlace())
 		}
 	case c == intact && idle && d.mayLeave(position):
 		places = d.placesFor(position, true)

@@ -56,8 +56,10 @@ func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
 		schemes = []state.Scheme{policy.Scheme}
 	}
 	for i, scheme := range slices.DeleteFunc(schemes, c.placer(w.Placement, nil).outgrown) {
+		// Only servers that are up widen the scheme. The record of a replaced disk may stay for ever.
+		widens := policy.Mode != state.Named && last.Data > 0 && scheme.Shards() > last.Shards()
 		switch {
-		case !policy.Encodes() || w.spread(c, scheme, nil, func(*Server) bool { return true }) == nil:
+		case !policy.Encodes() || w.spread(c, scheme, nil, func(s *Server) bool { return !widens || s.Presence >= Unknown }) == nil:
 		case c.Depleted && i > 0 && scheme != last: // the missing disks may not be on record
 			return scheme, errors.New("a disk or a volume server is missing")
 		default:

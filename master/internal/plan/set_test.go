@@ -150,3 +150,18 @@ func TestNewSetsUseIdleDisksAndAreFew(t *testing.T) {
 		t.Errorf("a narrower set in an outage: %+v, %v", s, err)
 	}
 }
+
+func TestReplacedDiskDoesNotWidenNewSets(t *testing.T) {
+	w := SetWish{Placement: blob.Placement{Servers: 2}}
+	first, err := w.NewSet(closedSet(6).Cluster, slices.Values([]*state.Set{}), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for presence, want := range map[Presence]int{Gone: 4, Away: 4, Ready: 6} {
+		c := closedSet(8).Cluster
+		c.Servers[0].Presence, c.Depleted = presence, presence != Ready
+		if s, err := w.NewSet(c, slices.Values([]*state.Set{first}), nil); err != nil || s.Scheme.Data != want {
+			t.Errorf("the eighth disk has the presence %d: %+v, %v", presence, s, err)
+		}
+	}
+}

@@ -75,7 +75,7 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 	if followed {
 		size = total
 	}
-	answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, size))
+	answerJSON(ctx, fasthttp.StatusAccepted, sizeBody(size))
 }
 
 // failDelete sends the error of a delete. A missing blob gets the response that clients of this API expect. A lost blob is deleted
@@ -83,17 +83,17 @@ func (s *Handler) delete(ctx *fasthttp.RequestCtx, path []byte) {
 func (s *Handler) failDelete(ctx *fasthttp.RequestCtx, v *replica.Volume, p *blob.Path, err error) {
 	if core.IsDamage(err) && wantedBy(ctx) == nil {
 		if err = s.healer.DeleteLost(v, p, err); err == nil {
-			answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, 0))
+			answerJSON(ctx, fasthttp.StatusAccepted, sizeBody(0))
 			return
 		}
 	}
 	if errors.Is(err, storage.ErrNotFound) {
-		answerJSON(ctx, fasthttp.StatusNotFound, appendSize(nil, 0))
+		answerJSON(ctx, fasthttp.StatusNotFound, sizeBody(0))
 		return
 	}
 	s.fail(ctx, err)
 }
 
-func appendSize(dst []byte, size int64) []byte {
-	return append(strconv.AppendInt(append(dst, `{"size":`...), size, 10), '}')
+func sizeBody(size int64) []byte {
+	return append(strconv.AppendInt([]byte(`{"size":`), size, 10), '}')
 }

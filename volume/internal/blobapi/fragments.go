@@ -90,9 +90,9 @@ func (s *Handler) deleteFragment(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	switch {
 	case err == nil:
-		answerJSON(ctx, fasthttp.StatusAccepted, appendSize(nil, size))
+		answerJSON(ctx, fasthttp.StatusAccepted, sizeBody(size))
 	case errors.Is(err, storage.ErrNotFound):
-		answerJSON(ctx, fasthttp.StatusNotFound, appendSize(nil, 0))
+		answerJSON(ctx, fasthttp.StatusNotFound, sizeBody(0))
 	default:
 		s.fail(ctx, err)
 	}
