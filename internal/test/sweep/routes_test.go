@@ -171,8 +171,9 @@ func isOrder(p param) bool { return slices.Contains([]string{"do", "op", "Op", "
 // orderConstants say where the orders of a message are: a package, and a pattern for its constants.
 var orderConstants = map[string][2]string{
 	"wire.TargetOrder": {"internal/wire", "^Target"}, "wire.SiteOrder": {"internal/wire", "^Site"},
-	"wire.DiskCommand": {"internal/wire", "^Disk"}, "wire.ErasureOrder": {"internal/wire", "^Step"},
-	"raw.Request": {"internal/meta/kv/raw", `\.Op$`}, "objects.ImportCall": {"filer/objects", `\.ImportOp$`},
+	"wire.DiskCommand": {"internal/wire", "^Disk"}, "wire.ErasureOrder": {"internal/wire", `\.ErasureStep$`},
+	"wire.ColumnCommand": {"internal/wire", `\.ColumnStep$`},
+	"raw.Request":        {"internal/meta/kv/raw", `\.Op$`}, "objects.ImportCall": {"filer/objects", `\.ImportOp$`},
 }
 
 // orders returns the values of a parameter by which some code branches.
