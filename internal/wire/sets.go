@@ -73,6 +73,8 @@ type ColumnLocation struct {
 	URL       string `json:"url"`
 	PublicURL string `json:"publicUrl"`
 	Epoch     uint64 `json:"epoch"`
+	// Ordinary says that the set dissolves, and that this data column has become an ordinary volume. The lookup of its own id has its locations.
+	Ordinary bool `json:"ordinary,omitempty"`
 }
 
 // AssignStripes asks for keys.
