@@ -117,18 +117,24 @@ type FragmentOptions struct {
 }
 
 // Open reads a fragment from its column, and also returns the text of its stripe.Header. ErrNotFound says that this column lacks the key.
+// set is nil if it is dissolved.
 func (k Columns) Open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (d *Download, header string, err error) {
 	if d, header, err = k.open(ctx, set, fid, opts); err == nil {
 		return d, header, nil
 	}
 	// The column may have moved. The reader does not wait for the masters, which may have lost the same disk.
-	if _, fresh := k.c.lookups.get(set.First, k.c.clock.Now().Add(-lookupFreshness)); !fresh && ctx.Err() == nil {
-		k.c.startLookup(set.First)
+	if set != nil && ctx.Err() == nil {
+		if _, fresh := k.c.lookups.get(set.First, k.c.clock.Now().Add(-lookupFreshness)); !fresh {
+			k.c.startLookup(set.First)
+		}
 	}
 	return nil, "", fmt.Errorf("download %s: %w", fid, err)
 }
 
 func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (*Download, string, error) {
+	if isOrdinary(set, fid.Volume) {
+		return k.openOrdinary(ctx, fid, opts)
+	}
 	o, err := k.request(set, fasthttp.MethodGet, fid)
 	if err != nil {
 		return nil, "", err
@@ -141,6 +147,33 @@ func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileI
 	if err != nil {
 		return nil, "", err
 	}
+	return k.download(ctx, cn, o)
+}
+
+// isOrdinary reports whether a volume is no column. set is from the lookup of any volume of that set.
+func isOrdinary(set *wire.SetLocation, volume blob.VolumeID) bool {
+	if set == nil {
+		return true
+	}
+	position := uint32(volume) - set.First
+	return position < uint32(len(set.Columns)) && set.Columns[position].Ordinary
+}
+
+// openOrdinary asks each copy of a former column once.
+func (k Columns) openOrdinary(ctx context.Context, fid blob.FileID, opts FragmentOptions) (*Download, string, error) {
+	locations, at, failure := k.c.lookup(ctx, uint32(fid.Volume))
+	for _, l := range k.c.silentLast(k.c.order(locations)) {
+		cn, o, err := k.c.get(ctx, l.URL, fid.String(), "", (&DownloadOptions{Range: opts.Range}).header(), true)
+		if err == nil {
+			return k.download(ctx, cn, o)
+		}
+		failure = err
+	}
+	k.c.lookups.forget(uint32(fid.Volume), at)
+	return nil, "", failure
+}
+
+func (k Columns) download(ctx context.Context, cn *conn, o *outgoing) (*Download, string, error) {
 	cn.setTimeout(min(fragmentBodyTimeout, k.c.cfg.IOTimeout))
 	if status := cn.head.StatusCode(); status != http.StatusOK && status != http.StatusPartialContent {
 		return nil, "", k.c.finishError(ctx, cn, o)
@@ -152,6 +185,9 @@ func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileI
 
 // Suspect asks a column to repair a fragment.
 func (k Columns) Suspect(ctx context.Context, set *wire.SetLocation, fid blob.FileID) error {
+	if isOrdinary(set, fid.Volume) { // its copies or shards repair each other
+		return nil
+	}
 	to, err := k.request(set, fasthttp.MethodPost, fid)
 	if err != nil {
 		return err
@@ -160,15 +196,8 @@ func (k Columns) Suspect(ctx context.Context, set *wire.SetLocation, fid blob.Fi
 	return k.c.callJSON(ctx, &outgoing{method: to.method, host: to.host, path: path, idempotent: true, watched: true}, nil)
 }
 
-// delete deletes one fragment. Its lookup is fresh, because a former holder that is cut off from the masters would confirm the deletion.
-func (k Columns) delete(ctx context.Context, fid blob.FileID, response *deleted) error {
-	set, err := k.Relocate(ctx, fid.Volume)
-	if err != nil {
-		return err
-	}
-	if set == nil {
-		return fmt.Errorf("%w: volume %d has just left its set", ErrUnavailable, fid.Volume)
-	}
+// delete deletes one fragment.
+func (k Columns) delete(ctx context.Context, set *wire.SetLocation, fid blob.FileID, response *deleted) error {
 	o, err := k.request(set, fasthttp.MethodDelete, fid)
 	if err != nil {
 		return err

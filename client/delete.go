@@ -35,12 +35,15 @@ func (c *Client) delete(ctx context.Context, fid string) (int64, error) {
 		return 0, invalid("fid %.100q", fid)
 	}
 	set, err := c.Columns().Locate(ctx, id.Volume)
+	if set != nil { // a former holder that is cut off from the masters would confirm the deletion
+		set, err = c.Columns().Relocate(ctx, id.Volume)
+	}
 	if err != nil {
 		return 0, err
 	}
 	var answer deleted
-	if set != nil {
-		err = c.Columns().delete(ctx, id, &answer)
+	if !isOrdinary(set, id.Volume) {
+		err = c.Columns().delete(ctx, set, id, &answer)
 		return answer.Size, err
 	}
 	err = c.onReplicas(ctx, fid, false, func(host string, _ bool) error {

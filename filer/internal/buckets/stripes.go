@@ -40,17 +40,18 @@ func (b *Service) mayStripe(ctx context.Context, size int64) bool {
 }
 
 // probeFragment is bucketBlobs.Probe for a fragment, which only its recorded column may confirm.
+// The parity of a dissolved set is gone, so its stripes need all their data.
 func (b *Service) probeFragment(ctx context.Context, fid blob.FileID) error {
 	columns := b.Impatient.Columns()
 	set, err := columns.Relocate(ctx, fid.Volume)
-	if set != nil && err == nil {
+	if err == nil {
 		var body *client.Download
 		if body, _, err = columns.Open(ctx, set, fid, client.FragmentOptions{Range: "bytes=0-0"}); err == nil {
 			_, err = io.Copy(io.Discard, body)
 			return errors.Join(err, body.Close())
 		}
 	}
-	if err == nil || errors.Is(err, client.ErrNotFound) {
+	if errors.Is(err, client.ErrNotFound) {
 		return fmt.Errorf("%s: %w", fid, objects.ErrGone)
 	}
 	return err

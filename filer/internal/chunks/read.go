@@ -136,6 +136,10 @@ func (s *Store) openPiece(ctx context.Context, p piece) (source, error) {
 	if p.chunk.IsFragment() {
 		return s.openFragment(ctx, p)
 	}
+	return s.openBlob(ctx, p)
+}
+
+func (s *Store) openBlob(ctx context.Context, p piece) (source, error) {
 	d, err := s.cfg.Client.Download(ctx, p.chunk.FID.String(), client.DownloadOptions{BytesOnly: true, Range: p.byteRange()})
 	if err != nil {
 		if errors.Is(err, client.ErrShardsLost) {

@@ -7,6 +7,7 @@ import (
 	"hash/crc32"
 	"io"
 	"log/slog"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
@@ -49,6 +50,7 @@ type setCluster struct {
 	faults    map[int]fault // by position
 	fragments map[blob.FileID]fakecluster.Stored
 	suspects  []string
+	dissolved bool
 }
 
 // newStriped returns a store that does not run yet.
@@ -87,6 +89,19 @@ func (c *setCluster) fail(faults map[int]fault) {
 	c.faults = faults
 }
 
+// dissolve turns the first data columns into ordinary volumes. With the last of them, the set and its parity go.
+func (c *setCluster) dissolve(columns int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range columns {
+		c.set.Columns[i].Ordinary = true
+	}
+	c.dissolved = columns == c.set.Data
+	maps.DeleteFunc(c.fragments, func(fid blob.FileID, _ fakecluster.Stored) bool {
+		return c.dissolved && int(fid.Volume) >= firstColumn+columns
+	})
+}
+
 func (c *setCluster) wantFragments(n int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -103,6 +118,10 @@ func (c *setCluster) master(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == wire.PathStripeAssign:
 		c.key += stripeClaim
 		_ = json.NewEncoder(w).Encode(wire.StripeAssignment{Set: &c.set, Count: stripeClaim, FID: blob.FileID{Volume: firstColumn, Key: c.key, Cookie: 5}.String()})
+	case c.dissolved && volume >= firstColumn+c.set.Data:
+		w.WriteHeader(http.StatusNotFound)
+	case c.dissolved && volume >= firstColumn:
+		_ = json.NewEncoder(w).Encode(map[string]any{"locations": c.set.Columns[volume-firstColumn:][:1]})
 	case volume >= firstColumn:
 		_ = json.NewEncoder(w).Encode(map[string]any{"set": c.set, "locations": c.set.Columns[volume-firstColumn:][:1]})
 	default:
@@ -122,7 +141,13 @@ func (c *setCluster) column(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	position := int(at.Volume - firstColumn)
-	f := c.faults[position]
+	f, epoch := c.faults[position], "7"
+	if c.set.Columns[position].Ordinary {
+		epoch = ""
+	}
+	if f == "" && r.Header.Get(wire.HeaderColumn) != epoch {
+		f = replaced
+	}
 	old, found := c.fragments[at.FileID]
 	if f == "" && r.Method == http.MethodPut {
 		c.fragments[at.FileID] = fakecluster.Stored{Data: body, Pairs: r.Header}
@@ -138,7 +163,7 @@ func (c *setCluster) column(w http.ResponseWriter, r *http.Request) {
 		panic(http.ErrAbortHandler)
 	case f == hung:
 		<-r.Context().Done()
-	case f == replaced || r.Header.Get(wire.HeaderColumn) != "7":
+	case f == replaced:
 		w.Header().Set(wire.HeaderRefusal, string(wire.RefusedOtherColumn))
 		w.WriteHeader(http.StatusConflict)
 	case r.Method == http.MethodPut:

@@ -36,14 +36,16 @@ func (s *Store) openFragment(ctx context.Context, p piece) (source, error) {
 	return opened, err
 }
 
-// setOf returns where the columns of a fragment's stripe are.
+// setOf returns where the columns of a fragment's stripe are. It returns nil if the set is dissolved: the fragment is an ordinary blob then.
 func setOf(ctx context.Context, p piece, locate func(context.Context, blob.VolumeID) (*wire.SetLocation, error)) (*wire.SetLocation, error) {
 	l := p.chunk.Stripe()
 	set, err := locate(ctx, l.First)
 	switch {
+	case err == nil && set == nil, errors.Is(err, client.ErrNotFound): // the other volumes of a dissolved set can outlast the first
+		return nil, nil
 	case err != nil:
 		return nil, fmt.Errorf("look up volume %d: %w", l.First, err)
-	case set == nil || set.First != uint32(l.First) || set.Data != l.Data || set.Parity != l.Parity:
+	case set.First != uint32(l.First) || set.Data != l.Data || set.Parity != l.Parity:
 		return nil, fmt.Errorf("%w: the masters know no set of %s from volume %d", client.ErrUnavailable, l.Scheme, l.First)
 	}
 	return set, nil
@@ -51,7 +53,7 @@ func setOf(ctx context.Context, p piece, locate func(context.Context, blob.Volum
 
 func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocation) (source, error) {
 	direct, failure := s.openUnlessLate(ctx, p, set)
-	if failure == nil || ctx.Err() != nil {
+	if failure == nil || set == nil || ctx.Err() != nil {
 		return direct, failure
 	}
 	computed, err := s.compute(ctx, p, set, failure)
@@ -65,6 +67,9 @@ func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocatio
 
 // openUnlessLate reads a piece from its column, or fails with client.ErrLate.
 func (s *Store) openUnlessLate(ctx context.Context, p piece, set *wire.SetLocation) (source, error) {
+	if set == nil {
+		return s.openBlob(ctx, p)
+	}
 	host := set.Columns[p.chunk.Fragment.Position].URL
 	timeout, avoided := s.late.patience(set, host)
 	switch {

@@ -285,3 +285,23 @@ func TestBatchesOfDeletionsHaveWholeStripes(t *testing.T) {
 		}
 	}
 }
+
+func TestStripesOfDissolvingSetsAreReadAndDeleted(t *testing.T) {
+	for ordinary, faults := range map[int]map[int]fault{3: {0: dead, 3: dead}, 4: {4: replaced, 5: replaced}} {
+		s, c := newStriped(t, 32*mib)
+		content := fakecluster.RandomText(mib)
+		in := writeStriped(t, s, content, mib)
+		before := readBack(t, s, in, content, 0, mib) // leaves a lookup that gets stale
+		c.dissolve(ordinary)
+		c.fail(faults)
+		if err := errors.Join(before, readBack(t, s, in, content, 1, mib-1)); err != nil {
+			t.Errorf("%d ordinary volumes: %v", ordinary, err)
+		}
+		c.fail(nil)
+		added := s.cfg.Store.AddDrops(t.Context(), codec.FIDs(in.Chunks))
+		left, err := s.drops.pass(t.Context())
+		if err = errors.Join(added, err, c.wantFragments(0)); err != nil || left > 0 {
+			t.Errorf("%d ordinary volumes: %d deletions are left: %v", ordinary, left, err)
+		}
+	}
+}

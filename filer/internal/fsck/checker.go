@@ -67,7 +67,8 @@ func (c *Checker) begin(opts Options, unreadable io.Reader) (*Run, error) {
 		return nil, err
 	}
 	v := &Run{checker: c, opts: opts, unreadable: fids, began: time.Now(), cutoff: c.Clock.Cutoff(time.Now()), volumes: make(map[blob.VolumeID]*volumeState),
-		dangling: make(map[store.Path]danglingFile), candidates: make(map[blob.VolumeID][]needle)}
+		dissolved: make(map[blob.VolumeID]bool),
+		dangling:  make(map[store.Path]danglingFile), candidates: make(map[blob.VolumeID][]needle)}
 	v.phase.Store("check")
 	return v, nil
 }

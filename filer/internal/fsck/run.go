@@ -49,6 +49,7 @@ type Run struct {
 
 	unreadable map[blob.FileID]bool // see Begin and addKnownDamage
 	volumes    map[blob.VolumeID]*volumeState
+	dissolved  map[blob.VolumeID]bool     // by the first volume of a set
 	candidates map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
 	found      int                        // number of candidates
 	dangling   map[store.Path]danglingFile

@@ -40,14 +40,6 @@ func (s *sieve) addChunk(fid blob.FileID) {
 // unsettle makes the run look at a key, whatever refers to it.
 func (s *sieve) unsettle(fid blob.FileID) { *s.cell(fid.Volume, fid.Key)++ }
 
-func (s *sieve) subtractReferences(e *tree.Entry) {
-	for i := range e.Chunks {
-		if fid := e.Chunks[i].FID; !e.Chunks[i].IsGap() {
-			*s.cell(fid.Volume, fid.Key) -= maphash.Comparable(s.values, fid)
-		}
-	}
-}
-
 func (s *sieve) isSettled(id blob.VolumeID, key blob.Key) bool {
 	return s != nil && *s.cell(id, key) == 0 && !s.unlisted[id]
 }
@@ -91,13 +83,22 @@ func (v *Run) sift(ctx context.Context, volumes []client.Volume, cells int64) (*
 		v.listed.Add(1)
 	}
 	v.phase.Store("tree")
-	err := v.readTree(ctx, "/", func(_ context.Context, _ store.Path, e *tree.Entry) error { s.subtractReferences(e); return nil })
+	err := v.readTree(ctx, "/", func(_ context.Context, _ store.Path, e *tree.Entry) error { return v.subtractReferences(ctx, s, e) })
 	if err == nil {
-		err = v.readBuckets(ctx, func(_ context.Context, _ buckets.RowRef, e *tree.Entry) error { s.subtractReferences(e); return nil })
+		err = v.readBuckets(ctx, func(_ context.Context, _ buckets.RowRef, e *tree.Entry) error { return v.subtractReferences(ctx, s, e) })
 	}
 	v.listed.Store(0)
 	v.blobs.Store(0)
 	return s, err
+}
+
+func (v *Run) subtractReferences(ctx context.Context, s *sieve, e *tree.Entry) error {
+	for i := range e.Chunks {
+		if c := &e.Chunks[i]; !c.IsGap() && (!c.IsParity() || !v.isDissolved(ctx, c)) {
+			*s.cell(c.FID.Volume, c.FID.Key) -= maphash.Comparable(s.values, c.FID)
+		}
+	}
+	return nil
 }
 
 // siftVolume asks one copy, once, and reports whether that has worked. The later listing tries all copies, and reports a failure.

@@ -67,6 +67,18 @@ func (s *suspect) addFragment(c *codec.Chunk) {
 	d.unlisted = append(d.unlisted, int(c.Fragment.Position))
 }
 
+// isDissolved reports whether the data volumes of a fragment's stripe are ordinary volumes. The stripe then has no parity.
+func (v *Run) isDissolved(ctx context.Context, c *codec.Chunk) bool {
+	l := c.Stripe()
+	is, known := v.dissolved[l.First]
+	for i := 0; !known && i < l.Data; i++ {
+		set, err := v.checker.Client.Columns().Relocate(ctx, l.Volume(i))
+		is, known = err == nil && set == nil, !errors.Is(err, client.ErrNotFound)
+		v.dissolved[l.First] = is
+	}
+	return is
+}
+
 // addKnownDamage puts the fragments in doubt that a column knows to be damaged. Its listing has them like any other.
 func (v *Run) addKnownDamage(ctx context.Context, column *client.Volume) error {
 	at := slices.IndexFunc(column.Copies, func(c client.VolumeCopy) bool { return !c.Stray })
@@ -139,6 +151,10 @@ func (v *Run) examine(ctx context.Context, d *doubt) (err error) {
 	columns := v.checker.Client.Columns()
 	if d.set, err = columns.Relocate(ctx, d.First); err != nil && !errors.Is(err, client.ErrNotFound) {
 		return err
+	}
+	if err == nil && d.set == nil {
+		d.fates, d.failures[0] = slices.Repeat([]fate{silent}, d.Shards()), errors.New("its set has just been dissolved: run the check again")
+		return nil
 	}
 	if d.set == nil || d.set.First != uint32(d.First) || len(d.set.Columns) != d.Shards() { // no reader finds the stripe
 		d.set, d.fates = nil, slices.Repeat([]fate{destroyed}, d.Shards())

@@ -102,9 +102,9 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 		case v.volumes[fid.Volume] != nil && v.volumes[fid.Volume].volume != nil || !v.first:
 			continue // another group checks this chunk
 		}
-		if e.Chunks[i].IsFragment() {
-			s.addFragment(&e.Chunks[i])
-		} else {
+		if c := &e.Chunks[i]; c.IsFragment() && !v.isDissolved(ctx, c) {
+			s.addFragment(c)
+		} else if !c.IsParity() {
 			s.fids = append(s.fids, fid)
 		}
 	}
