@@ -63,6 +63,8 @@ type Config struct {
 	Erasure state.Policy
 	// ErasureAfter is how long a volume that is not full must have had no write before it is encoded (a week).
 	ErasureAfter time.Duration
+	// NoStripes has large objects written as copies, and encoded with their volumes. Existing stripes stay.
+	NoStripes bool
 	// IdleTimeout is how long a client may send nothing (30 s).
 	IdleTimeout time.Duration
 	// SeaweedAnswers makes answers those of SeaweedFS 4 where they differ, but for this project's own programs.
@@ -184,7 +186,7 @@ func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
 		deps.Registry = prometheus.NewRegistry()
 	}
 	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
-		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter,
+		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter, NoStripes: cfg.NoStripes,
 		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive}, deps.Logger, clock)
 	if deps.Now != nil {
 		n.Now = deps.Now

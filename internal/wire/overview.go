@@ -73,6 +73,8 @@ type Overview struct {
 	Unreached []Unreached `json:"unreached,omitempty"`
 	// Unstriped says why gateways have lately stored large objects as copies, although they should store stripes.
 	Unstriped string `json:"unstriped,omitempty"`
+	// StripesAwaitUpgrade says that large objects would be stored as stripes after store.upgrade.
+	StripesAwaitUpgrade bool `json:"stripesAwaitUpgrade,omitempty"`
 	// Unplaced says why the default replication has no writable volume, and can get none.
 	Unplaced string    `json:"unplaced,omitempty"`
 	Failures []Failure `json:"failures,omitempty"` // the most frequent first

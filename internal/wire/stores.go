@@ -52,6 +52,8 @@ type StoreReport struct {
 	Clock *ClockReport `json:"clock,omitempty"`
 	// Stripes is nil if the store can't have stripes.
 	Stripes *StripeReport `json:"stripes,omitempty"`
+	// BeforeStripes says that the store can have stripes only after store.upgrade.
+	BeforeStripes bool `json:"beforeStripes,omitempty"`
 }
 
 // A StripeReport says what a store has done about skipped keys. See ColumnGaps.
@@ -137,6 +139,8 @@ type StoreStatus struct {
 	Degraded string   `json:"degraded,omitempty"`
 	Unsound  []string `json:"unsound,omitempty"` // as in StoreReport
 	UsedBy   []string `json:"usedBy"`            // the servers that run with it
+
+	BeforeStripes bool `json:"beforeStripes,omitempty"` // as in StoreReport
 }
 
 // A StoreWarning is a state that endangers names, and lasts until an operator acts.

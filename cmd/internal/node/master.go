@@ -32,6 +32,7 @@ type masterFlags struct {
 	tokenLife          time.Duration
 	erasure            string
 	erasureAfter       time.Duration
+	stripes            bool
 	survive            int
 	flags              *pflag.FlagSet
 }
@@ -59,13 +60,15 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 	flags.StringVar(&f.erasure, "erasure", "off", "Replace the copies of full and quiet volumes by erasure-coded shards. The `scheme` is off, auto, or "+
 		"data and parity shards such as 4+2. Each shard needs a volume server of its own. Give all masters the same value.")
 	flags.DurationVar(&f.erasureAfter, "erasure.after", 7*24*time.Hour, "Encode a volume that is not full after this `time` without a write, such as 24h.")
+	flags.BoolVar(&f.stripes, "erasure.stripes", true, "In a store with erasure coding, encode large S3 objects while they are written. With false, new "+
+		"objects are written as copies and encoded later, and existing stripes stay. Give all masters the same value.")
 }
 
 // config checks the flags and turns them into a master.Config.
 func (f *masterFlags) config(n node) (master.Config, error) {
 	cfg := master.Config{
 		Address: n.advertise(f.port), Bind: n.listen(f.port), MetaDir: f.mdir,
-		Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
+		Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version, NoStripes: !f.stripes,
 	}
 	var errs [10]error
 	errs[0] = cli.CheckPort(f.prefix+"port", f.port)

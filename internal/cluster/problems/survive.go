@@ -48,6 +48,10 @@ func Notes(o *wire.Overview, stores []wire.StoreStatus, style spelling.Style) (n
 	if o.Survive.Losses > 0 && slices.ContainsFunc(stores, func(s wire.StoreStatus) bool { return len(s.UsedBy) > 0 && s.Copies == 0 }) {
 		notes = append(notes, "The metadata is in a database, which these numbers don't cover. It needs its own copies.")
 	}
+	if o.StripesAwaitUpgrade && len(o.Running(wire.RoleGateway)) > 0 {
+		notes = append(notes, "Large objects are written faster as stripes, which need the latest format of the metadata. When all servers are upgraded, "+
+			"and you no longer want to go back: "+style.Command("weed shell -c store.upgrade"))
+	}
 	return append(notes, modeNotes(o)...)
 }
 

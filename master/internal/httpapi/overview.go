@@ -27,7 +27,9 @@ func (h statusRoutes) overview() *wire.Overview {
 	}
 	outlooks := h.Redundancy.Summary()
 	o.Settling, o.Orphans = len(outlooks.Degraded) > 0 || outlooks.Unchecked || h.Health.AnyDegraded(), outlooks.Unproven
-	o.StoreWarnings, o.Backup = h.Stores.Status().Warnings, h.api.node.Backups.Status()
+	stores := h.Stores.Status()
+	o.StripesAwaitUpgrade = h.Redundancy.Openings.AwaitUpgrade(stores.Stores)
+	o.StoreWarnings, o.Backup = stores.Warnings, h.api.node.Backups.Status()
 	o.Clock = h.Term.Clocks.Status(h.Term.Now())
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Metadata = h.Registry.Metadata.List(h.Term.Now(), h.Term.Cfg.Pulse)

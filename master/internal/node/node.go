@@ -34,6 +34,7 @@ type Config struct {
 	GarbageThreshold     float64
 	Erasure              state.Policy
 	ErasureAfter         time.Duration
+	NoStripes            bool
 	DefaultReplication   blob.Placement
 	Survive              int
 }

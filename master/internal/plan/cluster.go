@@ -71,6 +71,7 @@ type Cluster struct {
 	Default          blob.Placement
 	Now, TermBegan   time.Time
 	Flag             state.Policy
+	NoStripes        bool // no set takes new stripes
 	Policies         map[string]state.Policy
 	After            time.Duration
 	SizeLimitBytes   uint64

@@ -122,7 +122,8 @@ func (d *setDecision) tend() {
 		return
 	}
 	breaks, recorded := d.breaksPolicy()
-	closes := breaks && recorded || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0
+	// Gateways have reserved keys in an open set, so only its closing ends their stripes at once.
+	closes := breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0
 	for position := range d.Set.Columns {
 		closes = d.replace(position) || closes || d.holder(position).Draining
 	}

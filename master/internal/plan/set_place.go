@@ -83,7 +83,7 @@ func WantedSets(c *Cluster, scheme state.Scheme) int { return max(c.Disks/scheme
 
 // NewSet returns the record of another set beside all others, without its ids. Otherwise it says why writers have to store copies.
 func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claims) (*state.Set, error) {
-	if c.Blind || c.Growing {
+	if c.Blind || c.Growing || c.NoStripes {
 		return nil, ErrNoStripes
 	}
 	var last state.Scheme
@@ -101,7 +101,7 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 		}
 	}
 	scheme, err := w.scheme(c, last)
-	if err != nil {
+	if err = cmp.Or(err, checkUpgraded(c)); err != nil {
 		return nil, err
 	}
 	// A set stays open while a holder is down, and is used again afterwards. So disks that come and go leave only a few sets.
@@ -157,7 +157,7 @@ func (f *SetFacts) Assignable() bool {
 		return r == nil || r.ReadOnly || f.isSpent(position) || on.Draining || !f.free(on).Takes(1)
 	}
 	breaks, _ := f.breaksPolicy()
-	return f.Set.State == state.Writable && !breaks && f.count(refuses) == 0 && f.excess(f.Set.Holders()) == 0
+	return f.Set.State == state.Writable && !breaks && !f.NoStripes && f.count(refuses) == 0 && f.excess(f.Set.Holders()) == 0
 }
 
 func (f *SetFacts) excess(holders []state.ServerID) int {
