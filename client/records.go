@@ -29,3 +29,12 @@ func (c *Client) RestoreRecords(ctx context.Context, old *wire.Records) error {
 	}
 	return c.callMaster(ctx, outgoing{method: fasthttp.MethodPost, path: wire.PathRecordsRestore, mime: "application/json", body: body, idempotent: true}, nil)
 }
+
+// PlaceRestore asks the masters where the columns of a saved set go, and how far that set has come.
+func (k Columns) PlaceRestore(ctx context.Context, asked *wire.SetRestore) (set wire.RestoredSet, err error) {
+	o := outgoing{method: fasthttp.MethodPost, path: wire.PathSetRestore, mime: "application/json", idempotent: true}
+	if o.body, err = json.Marshal(asked); err == nil {
+		err = k.c.callMaster(ctx, o, &set)
+	}
+	return set, err
+}

@@ -45,6 +45,7 @@ func newRestore() *cobra.Command {
 		"A time without a zone is in UTC. The default is the latest point.")
 	flags.StringVar(&f.dir, "dir", "", "Restore everything into this empty `directory`.")
 	flags.StringVar(&f.part.Bucket, "bucket", "", "Restore only the bucket of this `name`, with its versions.")
+	flags.StringVar(&f.part.Object, "object", "", "With -bucket: restore only the object with this `key`, with its versions.")
 	flags.StringVar(&f.part.Path, "path", "", "Restore only the file or directory at this `path` of the filer.")
 	flags.StringVar(&f.part.As, "as", "", "Restore the bucket or the path under this `name`. A new bucket is private then.")
 	flags.BoolVar(&f.part.Overwrite, "overwrite", false, "Replace the files and objects that differ from the backup.")
@@ -72,6 +73,8 @@ func parseAt(text string) (time.Time, error) {
 
 func (f *restoreFlags) check(flags *pflag.FlagSet) error {
 	switch part := &f.part; {
+	case flags.Changed("object") && (part.Bucket == "" || part.Object == ""):
+		return cli.UsageErrorf("-object needs a key, and its bucket in -bucket")
 	case f.from.Place == "":
 		return cli.UsageErrorf("-from: name the place of the backup, a directory or s3://bucket/prefix")
 	case f.dir != "":
@@ -174,6 +177,9 @@ func describeRestore(p *repo.Point) string {
 	}
 	if len(p.Stores) > 0 {
 		text += "Events and lifecycle rules are paused. s3.resume in weed shell resumes them.\n"
+	}
+	if p.LostStripes > 0 {
+		text += "Warning: some large objects could not be read when the point was saved. weed check names them, and an earlier point may have them.\n"
 	}
 	if len(p.Skipped) > 0 {
 		text += fmt.Sprintf("Warning: the point lacks the files and objects of the store %s.\n", strings.Join(p.Skipped, ", "))

@@ -431,6 +431,12 @@ func IsRow(value []byte) bool { return len(value) > 0 && value[0] >= 0x80 }
 
 // FIDs returns the chunks that the head or the body of a row refers to. Those of parts are their own rows'.
 func FIDs(value []byte) ([]string, error) {
+	chunks, err := ChunksIn(value)
+	return codec.FIDs(chunks), err
+}
+
+// ChunksIn is FIDs for a backup, which has to tell the fragments of stripes from other chunks.
+func ChunksIn(value []byte) ([]codec.Chunk, error) {
 	var c content
 	if len(value) > 0 && value[0] >= aliasLayout && value[0] <= noteLayout {
 		return nil, nil
@@ -447,7 +453,7 @@ func FIDs(value []byte) ([]string, error) {
 		}
 		c = o.content
 	}
-	return c.fids(), nil
+	return c.chunks, nil
 }
 
 func (c *content) fids() []string { return codec.FIDs(c.chunks) }

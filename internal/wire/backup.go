@@ -4,6 +4,7 @@ package wire
 const (
 	PathRecords        = "/internal/records"         // GET, of the leader: Records
 	PathRecordsRestore = "/internal/records/restore" // POST Records, to the leader: {}
+	PathSetRestore     = "/internal/stripes/restore" // POST SetRestore, to the leader: RestoredSet
 	PathBackupStatus   = "/internal/backup"          // POST BackupStatus, to each master: {}
 	// PathVolumeImport creates a volume from its whole log: POST ?volumeId=&collection=&damaged=, to a volume server.
 	PathVolumeImport = "/internal/volume/import"
@@ -105,3 +106,32 @@ const (
 	Kept     RestoreOutcome = "kept"    // the store has something else in its place
 	Skipped  RestoreOutcome = "skipped" // it has expired, or the store has no place for such a version
 )
+
+// SetRestore asks where the data columns of a saved set go. The masters record the set when they hear of its columns, and rebuild its parity.
+type SetRestore struct {
+	Collection string `json:"collection"`
+	Column     Column `json:"column"` // without an epoch and a phase
+	// Bytes and Slots are what each disk of a set that has not begun must have free.
+	Bytes int64 `json:"bytes"`
+	Slots int   `json:"slots"`
+}
+
+// RestoredSet says how far a SetRestore has come.
+type RestoredSet struct {
+	// Send is the columns without which the stripes can't be read. It is empty if they have no place.
+	Send []ColumnPlace `json:"send,omitempty"`
+	// Begun says that the cluster has a column or the record. Dissolved says that the masters have turned the set into ordinary volumes.
+	Begun     bool   `json:"begun,omitempty"`
+	Dissolved bool   `json:"dissolved,omitempty"`
+	Readable  bool   `json:"readable,omitempty"`
+	Sound     int    `json:"sound"`           // counts the columns that are known to have all their fragments
+	Busy      bool   `json:"busy,omitempty"`  // the masters are taking a step for the set
+	Waits     string `json:"waits,omitempty"` // why they are not
+}
+
+// ColumnPlace is the server that is to get a column through PathVolumeImport.
+type ColumnPlace struct {
+	Position int    `json:"position"`
+	Server   string `json:"server"` // its address
+	Epoch    uint64 `json:"epoch"`
+}

@@ -20,6 +20,7 @@ import (
 	"weed/internal/ops/remote"
 	"weed/internal/security/secret"
 	"weed/internal/task/pace"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
@@ -59,7 +60,8 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 		return result, err
 	}
 	var status wire.BackupStatus
-	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New()}
+	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New(), sets: &clusterSets{client: c.Client}}
+	defer j.named.spool.Close()
 	j.clock.Follow(records.Clock, time.Now())
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
 		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
@@ -86,6 +88,10 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 }
 
 func damageOf(p *repo.Point) error {
+	if p.LostStripes > 0 {
+		return fmt.Errorf("the point is saved, but it lacks data of large objects, because %s can't be read. No older point was removed: "+
+			"weed check -deep names the objects", amount.Of(p.LostStripes, "stripe"))
+	}
 	if i := slices.IndexFunc(p.Volumes, func(v repo.Volume) bool { return v.Damage != 0 }); i >= 0 {
 		return fmt.Errorf("the point is saved, but volume %d is damaged on all its servers, and so in the backup. No older point was removed: "+
 			"weed shell -c 'volume.check -scrub %[1]d' says more", p.Volumes[i].ID)
@@ -120,6 +126,8 @@ type job struct {
 	run     *repo.Run
 	clock   *trustedtime.Clock
 	stores  []*remote.Store
+	sets    setSource
+	named   namedStripes
 	damage  error // of an earlier point
 
 	unknownWrites error // of a volume
@@ -136,7 +144,7 @@ func (j *job) do(ctx context.Context) error {
 	}
 	// Most blobs are copied before the lease, so that deletions wait only for a short time.
 	if len(j.stores) > 0 {
-		if err := j.copyVolumes(ctx, "blobs"); err != nil {
+		if err := j.copyVolumes(ctx, "blobs", nil); err != nil {
 			return err
 		}
 	}
@@ -172,7 +180,7 @@ func (j *job) copyMoment(ctx context.Context) error {
 		return err
 	})
 	if err == nil {
-		err = j.copyVolumes(ctx, "new blobs")
+		err = j.copyVolumes(ctx, "new blobs", &j.named)
 	}
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -30,6 +29,7 @@ type blobs struct {
 	mu      sync.Mutex // held during reads of the target, so that several readers fetch a segment once
 	indexes map[blob.VolumeID][]repo.Segment
 	recent  []parsedSegment // the last one was used last
+	widest  int             // the most data columns of a set so far. A stripe needs a segment of each
 }
 
 type parsedSegment struct {
@@ -102,10 +102,11 @@ func (b *blobs) find(ctx context.Context, id blob.FileID) (io.Reader, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	volumes := b.source.Point.Volumes
-	v, ok := slices.BinarySearchFunc(volumes, uint32(id.Volume), func(v repo.Volume, id uint32) int { return cmp.Compare(v.ID, id) })
+	v, ok := b.source.Point.Find(uint32(id.Volume))
 	if !ok {
 		return nil, fmt.Errorf("%w: %s", errLost, id)
 	}
+	b.widest = max(b.widest, volumes[v].Column.Data)
 	super, err := record.ParseSuperblock(volumes[v].Head)
 	if err != nil {
 		return nil, err
@@ -115,7 +116,7 @@ func (b *blobs) find(ctx context.Context, id blob.FileID) (io.Reader, error) {
 		return nil, err
 	}
 	for i, s := range slices.Backward(segments) {
-		if uint64(id.Key) < s.MinKey || uint64(id.Key) > s.MaxKey {
+		if !s.MayHave(uint64(id.Key)) {
 			continue
 		}
 		if i+1 < len(segments) && segments[i+1].Continues {
@@ -165,7 +166,7 @@ func (b *blobs) parse(ctx context.Context, version record.Version, s repo.Segmen
 		}
 		eachRecord(version, content, func(n *record.Needle) { parsed.needles[n.Key] = savedBlob{n.Cookie, n.Gzipped, n.Data} })
 	}
-	if b.recent = append(b.recent, parsed); len(b.recent) > cachedSegments {
+	if b.recent = append(b.recent, parsed); len(b.recent) > max(cachedSegments, 2*b.widest) {
 		b.recent = slices.Delete(b.recent, 0, 1)
 	}
 	return parsed.needles, nil

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -31,6 +32,7 @@ const partWorkers = 8
 // Part is a bucket or a path of a point.
 type Part struct {
 	Bucket, Path string // one of them
+	Object       string // the only key of the bucket; "" for all
 	As           string // its name in the running store; "" for the same
 	Overwrite    bool
 }
@@ -67,10 +69,10 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 			return r.tally, err
 		}
 	}
-	return Tally{}, fmt.Errorf("%w: %s%s, at %s", errNotSaved, part.Bucket, part.Path, s.name())
+	return Tally{}, fmt.Errorf("%w: %s%s, at %s", errNotSaved, path.Join(part.Bucket, part.Object), part.Path, s.name())
 }
 
-var errNotSaved = errors.New("the point has no such bucket or path")
+var errNotSaved = errors.New("the point has no such bucket, object or path")
 
 // partRestore restores a Part from one saved store.
 type partRestore struct {

@@ -27,24 +27,28 @@ func (r *partRestore) planBucket(ctx context.Context, saved store.Store, p *plan
 		return nil, err
 	}
 	common := wire.RestoreItem{Bucket: cmp.Or(r.As, r.Bucket), Private: r.As != "" && r.As != r.Bucket, EncryptionKeys: keys}
+	versions, found := objects.New(rows, nil, time.Now).Versions(), r.Object == ""
+	err = versions.EachSaved(ctx, r.Bucket, r.Object, func(v *objects.Saved) error {
+		found = true
+		if p.bytes += sizeOf(v.Chunks); v.Latest {
+			return p.add(v.Row.Key, v.Chunks)
+		}
+		return nil
+	})
+	if err != nil || !found {
+		return nil, cmp.Or(err, errNotSaved)
+	}
 	item := common
 	item.Value = bucket.Value
 	outcome, err := r.send(ctx, &item, nil)
 	if r.tally.NewBucket = outcome == wire.Restored; err != nil {
 		return nil, err
 	}
-	versions := objects.New(rows, nil, time.Now).Versions()
-	err = versions.EachSaved(ctx, r.Bucket, "", func(v *objects.Saved) error {
-		if p.bytes += sizeOf(v.Chunks); v.Latest {
-			return p.add(v.Row.Key, v.Chunks)
-		}
-		return nil
-	})
 	return func(ctx context.Context, key string) error {
 		return versions.EachSaved(ctx, r.Bucket, key, func(v *objects.Saved) error {
 			item := common
 			item.Key, item.Value, item.Body, item.Latest, item.Parts = key, v.Row.Head, v.Row.Body, v.Latest, v.Parts
 			return r.restore(ctx, key, &item, v.Chunks)
 		})
-	}, err
+	}, nil
 }

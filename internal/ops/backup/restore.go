@@ -55,12 +55,13 @@ func (s *Source) checkSecret(given *secret.Secret) error {
 	return nil
 }
 
-func (s *Source) beginVolumes() *pace.Meter {
-	var total int64
+func (s *Source) beginVolumes() *pace.Meter { return s.Begin("blobs", s.volumeBytes()) }
+
+func (s *Source) volumeBytes() (total int64) {
 	for i := range s.Point.Volumes {
 		total += s.Point.Volumes[i].Length()
 	}
-	return s.Begin("blobs", total)
+	return total
 }
 
 // placementOf returns the replication in a volume's superblock. openLog refuses a superblock that is damaged.
@@ -77,8 +78,8 @@ func (s *Source) openLog(ctx context.Context, v *repo.Volume, p blob.Placement, 
 	}
 	head := bytes.Clone(v.Head)
 	head[record.PlacementOffset] = p.Byte()
-	segments, err := s.Repo.Segments(ctx, v.Log)
-	return m.Reader(ctx, io.MultiReader(bytes.NewReader(head), s.Repo.NewReader(ctx, segments, readAhead))), err
+	rest, err := s.Repo.ReadLog(ctx, v, readAhead)
+	return m.Reader(ctx, io.MultiReader(bytes.NewReader(head), rest)), err
 }
 
 // beginLoad gives an empty store the id of a saved one, and pauses its events, its lifecycle rules and its links with other sites.

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,14 +39,22 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		return err
 	}
 	m := s.beginVolumes()
-	for _, v := range present {
-		m.Skip(v.Length())
+	sent := s.volumeBytes()
+	for _, v := range missing {
+		sent -= v.Length()
 	}
+	m.Skip(sent)
 	f := &filler{masters: c.Client, copies: restoredCopies{c}, shape: sh, warn: s.warn}
 	f.send = func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error {
 		return s.sendVolume(ctx, c, v, p, server, m)
 	}
-	if err := f.run(ctx, present, missing); err != nil {
+	// The sets come first, because each needs the same free space on all its disks.
+	sets := &setFiller{place: c.Client.Columns().PlaceRestore, send: f.sendColumn, warn: s.warn}
+	if err := sets.run(ctx, sh.savedSets(present)); err != nil {
+		return err
+	}
+	inSets := sets.volumeIDs()
+	if err := f.run(ctx, present, slices.DeleteFunc(missing, func(v *repo.Volume) bool { return inSets[v.ID] })); err != nil {
 		return err
 	}
 	if store != nil {
@@ -56,6 +65,11 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		if err := f.confirm(ctx); err != nil {
 			return err
 		}
+	}
+	if err := sets.confirm(ctx); err != nil {
+		return err
+	}
+	if store != nil {
 		if err := endLoad(ctx, store); err != nil {
 			return err
 		}
@@ -63,7 +77,7 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	// The protected collections come after their buckets. Before that, a filer would tell the masters that these buckets are deleted.
 	last := sh.sequences(nil)
 	last.Stores = s.Point.Masters.Stores
-	return persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) })
+	return cmp.Or(persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) }), sets.lackingParity())
 }
 
 // persist repeats a request while the masters elect a leader. They restart one after the other when they get a number of -survive.
@@ -95,7 +109,8 @@ func (s *Source) prepare(ctx context.Context, c *Cluster, missing []*repo.Volume
 
 const notEmptyAdvice = "a whole point needs an empty cluster. -bucket and -path restore a part, and -dir restores into a directory"
 
-// findVolumes returns the volumes that an interrupted restore has sent, and the others. It refuses a cluster with other data.
+// findVolumes returns the volumes that an interrupted restore has sent, and the others. A column that was sent is in neither list.
+// It refuses a cluster with other data.
 func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing []*repo.Volume, _ error) {
 	records, err := c.Client.Records(ctx)
 	if err != nil {
@@ -105,7 +120,7 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 		return nil, nil, errors.New("this is the cluster that was backed up: " + notEmptyAdvice)
 	}
 	begun := records.LastVolumeID >= s.Point.Masters.LastVolumeID+minSkippedVolumes // a restore raises the ids before its first volume
-	saved := map[uint32]*repo.Volume{}
+	saved, inSets := map[uint32]*repo.Volume{}, map[uint32]bool{}
 	for i := range s.Point.Volumes {
 		saved[s.Point.Volumes[i].ID] = &s.Point.Volumes[i]
 	}
@@ -119,7 +134,14 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 		if begun && v.ID > s.Point.Masters.LastVolumeID && !slices.ContainsFunc(v.Copies, func(c client.VolumeCopy) bool { return c.FileCount > 0 }) {
 			continue
 		}
-		same := begun && was != nil && was.Collection == v.Collection
+		if begun && v.Column.Set == restoredSetID(s.Point, v.Column.First) { // the masters say what its set still needs
+			inSets[v.Column.First] = true
+			if len(v.Copies) > 0 {
+				saved[v.ID] = nil
+			}
+			continue
+		}
+		same := begun && was != nil && v.Column.Set == 0 && was.Collection == v.Collection
 		if same && int64(v.Size()) < was.Length() {
 			if same, err = c.mayBeWhole(ctx, v, was); err != nil {
 				return nil, nil, err
@@ -136,7 +158,7 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 			continue
 		}
 		// The masters list a volume only some heartbeats after a server has got it.
-		if begun && c.isArriving(ctx, v.ID) {
+		if begun && !inSets[v.Column.First] && c.isArriving(ctx, v.ID) {
 			present = append(present, v)
 		} else {
 			missing = append(missing, v)

@@ -47,8 +47,8 @@ func (e serverError) Unwrap() error { return e.error }
 // confirm returns when all volumes can be read. It sends those again that were lost after they had settled.
 func (f *filler) confirm(ctx context.Context) error {
 	for {
-		for i := range f.shape.point.Volumes {
-			f.flights = append(f.flights, &flight{Volume: &f.shape.point.Volumes[i], phase: confirming})
+		for _, v := range f.volumes {
+			f.flights = append(f.flights, &flight{Volume: v, phase: confirming})
 		}
 		before := f.sent
 		if err := f.fill(ctx); err != nil || f.sent == before {

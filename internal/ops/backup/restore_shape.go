@@ -207,6 +207,9 @@ func (sh *shape) demand(volumes []*repo.Volume) capacity.Demand {
 	var raw float64
 	for _, v := range volumes {
 		data, parity := sh.scheme(v)
+		if c := v.Column; v.IsColumn() && c.Shards() <= len(takers(&sh.Overview)) && c.Parity >= sh.placement(v).Copies()-1 {
+			data, parity = c.Data, c.Parity
+		}
 		raw += float64(v.Length()-min(v.Garbage, v.Length())) * rawPerByte(sh.placement(v).Copies(), data, parity)
 	}
 	need := raw / rawPerByte(sh.fresh().Copies(), sh.DataShards, sh.ParityShards)

@@ -60,6 +60,7 @@ type filler struct {
 	send func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error
 	warn func(format string, args ...any)
 
+	volumes  []*repo.Volume // all that it restores
 	waiting  []*repo.Volume // the largest first, because the last volumes find the least free space
 	flights  []*flight
 	window   int64     // the most bytes in flight
@@ -77,7 +78,8 @@ type filler struct {
 func (f *filler) run(ctx context.Context, present, missing []*repo.Volume) error {
 	f.waiting, f.failures, f.failedAt = slices.Clone(missing), map[uint32]int{}, map[string]time.Time{}
 	slices.SortStableFunc(f.waiting, func(a, b *repo.Volume) int { return cmp.Compare(b.Length(), a.Length()) })
-	for _, v := range slices.Concat(present, missing) {
+	f.volumes = slices.Concat(present, missing)
+	for _, v := range f.volumes {
 		f.window = max(f.window, fullInFlight*v.Length())
 	}
 	for _, v := range present {

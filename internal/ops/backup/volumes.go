@@ -30,61 +30,6 @@ const (
 	maxCompactions = 10
 )
 
-// errStripes refuses a store with sets. A restore would take their columns for ordinary volumes, and no object in them could be read.
-var errStripes = errors.New("this store has stripes, which a backup can't hold yet, so no point was saved: mirror its buckets to another site, or copy them with an S3 client")
-
-// copyVolumes brings the draft's volumes up to date with all that was acknowledged before the call.
-func (j *job) copyVolumes(ctx context.Context, step string) error {
-	var all []client.Volume
-	err := remote.Persist(ctx, remote.Patience, func() (err error) {
-		all, err = j.cluster.Client.VolumeList(ctx)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if slices.ContainsFunc(all, func(v client.Volume) bool { return v.Column.Set != 0 }) {
-		return errStripes
-	}
-	p := &j.run.Draft
-	had := map[uint32]repo.Volume{}
-	for _, v := range p.Volumes {
-		had[v.ID] = v
-	}
-	slices.SortFunc(all, func(a, b client.Volume) int { return cmp.Compare(a.ID, b.ID) })
-	p.Volumes = make([]repo.Volume, len(all))
-	var total int64
-	for i := range all {
-		v := &p.Volumes[i]
-		*v = had[all[i].ID]
-		v.ID, v.Collection, v.Garbage = all[i].ID, all[i].Collection, garbageOf(&all[i])
-		if all[i].HasUnknownWrites() {
-			j.unknownWrites = fmt.Errorf("the point is saved, but some writes of volume %d are unknown. No older point was removed: weed status says more", v.ID)
-		}
-		if size := int64(all[i].Size()); size >= v.Length() {
-			total += size - v.Length()
-		} else {
-			total += size // it was compacted
-		}
-	}
-	m, buffer, gone := j.Begin(step, total), make([]byte, segmentBytes), map[uint32]bool{}
-	for i := range p.Volumes {
-		c := &volumeCopy{job: j, volume: &p.Volumes[i], meter: m, buffer: buffer}
-		if gone[all[i].ID], err = c.run(ctx); err != nil {
-			return err
-		}
-	}
-	p.Volumes = slices.DeleteFunc(p.Volumes, func(v repo.Volume) bool { return gone[v.ID] })
-	return j.run.Flush() // the next pass reads the indexes
-}
-
-func garbageOf(v *client.Volume) int64 {
-	if len(v.Copies) == 0 {
-		return 0
-	}
-	return int64(v.Copies[0].DeletedByteCount)
-}
-
 // A volumeCopy extends the segments of one volume to the end of its log. They always end with a whole record.
 type volumeCopy struct {
 	job    *job

@@ -72,3 +72,17 @@ func (h adminRoutes) serveBackupRun(ctx *fasthttp.RequestCtx) {
 	}
 	httpx.Error(ctx, fasthttp.StatusNotFound, "the leading master has changed, and does not know how this backup has ended: weed backup -list shows the saved points")
 }
+
+// serveSetRestore answers wire.PathSetRestore.
+func (h internalRoutes) serveSetRestore(ctx *fasthttp.RequestCtx) {
+	var asked wire.SetRestore
+	if !h.api.readJSON(ctx, "set of a backup", &asked) {
+		return
+	}
+	set, err := h.Redundancy.Sets.PlaceRestore(&asked)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, &set)
+}

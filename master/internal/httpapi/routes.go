@@ -168,6 +168,7 @@ var leaderRoutes = map[string]leaderRoute{
 
 	wire.PathRecords:        {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveRecords), passing: asIs},
 	wire.PathRecordsRestore: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveRecordsRestore)},
+	wire.PathSetRestore:     {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveSetRestore)},
 
 	wire.PathClockConfirm: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveClockConfirm)},
 

@@ -1,11 +1,14 @@
 package redundancy
 
 import (
+	"cmp"
 	"fmt"
 
 	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/state"
 )
 
@@ -90,4 +93,33 @@ func (c *Controller) restoreWish(id blob.VolumeID, text string) error {
 		}
 	}
 	return err
+}
+
+// PlaceRestore serves wire.PathSetRestore. It changes nothing.
+func (s *Sets) PlaceRestore(asked *wire.SetRestore) (none wire.RestoredSet, _ error) {
+	identity := stripe.Identity(asked.Column)
+	identity.Epoch = 1
+	if err := cmp.Or(identity.CheckFor(identity.First), blob.CheckCollection(asked.Collection)); err != nil {
+		return none, err
+	}
+	if _, ordinary := s.c.term.Machine.Volume(identity.First); ordinary {
+		return wire.RestoredSet{Begun: true, Dissolved: true}, nil
+	}
+	f := s.gather(s.c.look(), identity.First)
+	switch err := s.mastersKnow(); {
+	case err != nil:
+		return none, fmt.Errorf("%w: %w", node.ErrUnreachable, err)
+	case f.Blind || f.Growing: // the disks that have not reported yet may be needed
+		return none, fmt.Errorf("volume %d %w; the volume servers are still reporting", identity.First, node.ErrUnreachable)
+	case f.Set != nil && f.Set.ID != identity.Set:
+		return none, fmt.Errorf("%w: volume %d holds other stripes", node.ErrRefused, identity.First)
+	}
+	r := plan.PlaceRestore(f, asked)
+	_, r.Waits = s.Diagnose(identity.First)
+	s.c.mu.Lock()
+	defer s.c.mu.Unlock()
+	if u := s.units[identity.First]; u != nil { // a step that fails again and again is no progress
+		r.Busy = len(u.running) > 0 && u.stuck(wire.WorkRepair) == ""
+	}
+	return r, nil
 }

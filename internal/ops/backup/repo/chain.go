@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 )
 
@@ -57,6 +58,13 @@ type Segment struct {
 	Continues bool   `json:"continues,omitempty"`  // it begins inside a record
 	MinKey    uint64 `json:"min,omitempty,string"` // of the blobs whose records begin in it; 0 if there are none
 	MaxKey    uint64 `json:"max,omitempty,string"`
+	// Fragments takes their place in a column, in the order of the records.
+	Fragments []Fragment `json:"fragments,omitempty"`
+}
+
+// MayHave reports whether the record of a key may begin in the segment.
+func (s *Segment) MayHave(key uint64) bool {
+	return s.MinKey <= key && key <= s.MaxKey || slices.ContainsFunc(s.Fragments, func(f Fragment) bool { return f.Key == key })
 }
 
 // Segments reads the index of a chain. Errors: ErrDamaged.
@@ -106,10 +114,14 @@ type fetched struct {
 
 // NewReader returns a reader that holds up to atOnce segments besides the current one.
 func (r *Repo) NewReader(ctx context.Context, segments []Segment, atOnce int) *ChainReader {
+	return newReader(segments, atOnce, func(s Segment) ([]byte, error) { return r.ReadSegment(ctx, s) })
+}
+
+func newReader(segments []Segment, atOnce int, read func(Segment) ([]byte, error)) *ChainReader {
 	return &ChainReader{waiting: segments, atOnce: atOnce, fetch: func(s Segment) chan fetched {
 		done := make(chan fetched, 1)
 		go func() {
-			content, err := r.ReadSegment(ctx, s)
+			content, err := read(s)
 			done <- fetched{content, err}
 		}()
 		return done

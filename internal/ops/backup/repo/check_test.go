@@ -89,7 +89,7 @@ func TestAKeyInUTF16(t *testing.T) {
 	plain := must(ParseKey([]byte(text + "\n")))
 	for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
 		saved := must(unicode.UTF16(order, unicode.UseBOM).NewEncoder().Bytes([]byte(text + "\r\n")))
-		key, misread := must(ParseKey(saved)), newKey(saved).seal(nil, "name", nil)
+		key, misread := must(ParseKey(saved)), newKey(saved).seal(nil, firstFormat, "name", nil)
 		if !bytes.Equal(key.id, plain.id) {
 			t.Error("UTF-16 gives another key")
 		}

@@ -27,6 +27,13 @@ type Point struct {
 	Volumes []Volume     `json:"volumes"`           // by id
 	Checked Check        `json:"checked,omitzero"`
 	Owner   *Owner       `json:"owner,omitempty"` // of a draft whose run may go on
+	// LostStripes counts the stripes that the rows name, and of which the cluster could not give all data.
+	LostStripes int `json:"lostStripes,omitempty"`
+}
+
+// Find returns the index of a volume.
+func (p *Point) Find(id uint32) (int, bool) {
+	return slices.BinarySearchFunc(p.Volumes, id, func(v Volume, id uint32) int { return cmp.Compare(v.ID, id) })
 }
 
 // Owner is the process of a run.
@@ -55,11 +62,17 @@ type Volume struct {
 	TailBytes int64  `json:"tailBytes"`
 	Damage    int64  `json:"damage,omitempty"` // the offset of the first record that was damaged on all servers
 	// Garbage is what a vacuum would free, in bytes. Releases up to 0.5.0 do not save it.
-	Garbage int64 `json:"garbage,omitempty"`
+	Garbage int64  `json:"garbage,omitempty"`
+	Column  Column `json:"column,omitzero"`
 }
 
-// Length returns the bytes of the whole log.
-func (v *Volume) Length() int64 { return int64(len(v.Head)) + v.Log.Bytes }
+// Length returns the bytes of the whole log, as it is restored.
+func (v *Volume) Length() int64 {
+	if v.IsColumn() {
+		return int64(len(v.Head)) + v.Column.Bytes
+	}
+	return int64(len(v.Head)) + v.Log.Bytes
+}
 
 // Bytes returns what the point would take in a target of its own.
 func (p *Point) Bytes() (n int64) {

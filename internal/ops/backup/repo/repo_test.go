@@ -38,7 +38,7 @@ func check(t *testing.T, err error) {
 
 func TestEveryChangedByteIsNoticed(t *testing.T) {
 	for _, key := range []*Key{nil, must(ParseKey([]byte("a key that is long enough")))} {
-		file := key.seal(nil, "name", []byte("content"))
+		file := key.seal(nil, firstFormat, "name", []byte("content"))
 		if got, err := key.open("name", bytes.Clone(file)); string(got) != "content" || bytes.Contains(file, got) != (key == nil) {
 			t.Fatalf("%q, %v", got, err)
 		}
@@ -58,7 +58,7 @@ func TestEveryChangedByteIsNoticed(t *testing.T) {
 
 func TestKeys(t *testing.T) {
 	const text = "0123456789abcdefghijklmnopqrstuv"
-	file := must(ParseKey([]byte(text))).seal(nil, "name", nil)
+	file := must(ParseKey([]byte(text))).seal(nil, firstFormat, "name", nil)
 	_, err := must(ParseKey([]byte("\ufeff"+text+"\r\n"))).open("name", bytes.Clone(file))
 	check(t, err)
 	for _, other := range []*Key{nil, must(ParseKey([]byte(text + "w")))} {

@@ -131,7 +131,7 @@ func (run *Run) DraftName() string { return run.last }
 func (run *Run) Put(ctx context.Context, content []byte) (Segment, error) {
 	buffer := <-run.buffers
 	s := Segment{Ref: Ref{run.ID, run.files}, Bytes: int64(len(content))}
-	file := run.repo.Key.seal(buffer[:0], s.name(), content)
+	file := run.repo.Key.seal(buffer[:0], firstFormat, s.name(), content)
 	run.files, run.added = run.files+1, run.added+int64(len(file))
 	run.uploads.Go(func() {
 		err := run.write(ctx, s.name(), file)
@@ -196,7 +196,7 @@ func (run *Run) advance(ctx context.Context, name string, p *Point) error {
 		return err
 	}
 	content, files := packJSON(p), run.repo.Target
-	if err := run.write(ctx, name, run.repo.Key.seal(nil, name, content)); err != nil {
+	if err := run.write(ctx, name, run.repo.Key.seal(nil, p.format(), name, content)); err != nil {
 		return err
 	}
 	ctx = context.WithoutCancel(ctx) // the file is there, and must be judged

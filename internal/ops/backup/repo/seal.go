@@ -19,12 +19,14 @@ import (
 
 const (
 	magic       = "WEEDBK"
-	version     = 1
 	headerBytes = len(magic) + 2
 	keyIDBytes  = 8
 	sumBytes    = 8
 	minKeyBytes = 24
 )
+
+// The formats. Only a point or a draft with columns has columnsFormat, because releases up to 0.6.0 would take those for ordinary volumes.
+const firstFormat, columnsFormat = 1, 2
 
 // The last byte of a header.
 const (
@@ -89,8 +91,8 @@ func checksum(name string, content []byte) uint64 {
 }
 
 // seal appends a whole file to b.
-func (k *Key) seal(b []byte, name string, content []byte) []byte {
-	b = append(append(b, magic...), version)
+func (k *Key) seal(b []byte, format byte, name string, content []byte) []byte {
+	b = append(append(b, magic...), format)
 	if k == nil {
 		return binary.BigEndian.AppendUint64(append(append(b, plain), content...), checksum(name, content))
 	}
@@ -103,8 +105,8 @@ func (k *Key) open(name string, file []byte) ([]byte, error) {
 		return nil, damaged(name, "has a damaged header")
 	}
 	switch kind, body := file[headerBytes-1], file[headerBytes:]; {
-	case file[len(magic)] != version:
-		return nil, fmt.Errorf("%s has format %d, and this release reads format %d: upgrade weed", name, file[len(magic)], version)
+	case file[len(magic)] != firstFormat && file[len(magic)] != columnsFormat:
+		return nil, fmt.Errorf("%s has format %d, and this release reads the formats up to %d: upgrade weed", name, file[len(magic)], columnsFormat)
 	case k == nil && kind == encrypted:
 		return nil, fmt.Errorf("%w: the backup is encrypted: give its key file", ErrKey)
 	case k != nil && kind == plain:

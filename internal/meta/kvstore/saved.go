@@ -1,0 +1,14 @@
+package kvstore
+
+import "weed/internal/meta/kv"
+
+// ObjectValue returns the head or the body that a raw row holds, or nil if the row is of another table, deleted or too short.
+func ObjectValue(w kv.Write) []byte {
+	switch {
+	case w.Table == kv.Bodies:
+		return w.Value
+	case w.Table != kv.Rows, len(w.Value) < headLen, w.Value[8] == bodyByID && len(w.Value) < headLen+8:
+		return nil
+	}
+	return parseRow(w.Key, w.Value).head
+}

@@ -1,0 +1,217 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"weed/client"
+	"weed/internal/blob"
+	"weed/internal/erasure/stripe"
+	"weed/internal/ops/backup/repo"
+	"weed/internal/ops/remote"
+	"weed/internal/task/pace"
+	"weed/internal/task/pause"
+	"weed/storage/record"
+)
+
+// A set is saved by key, and not as the logs of its columns. A key is written once, so a saved fragment stays valid when its column is
+// rebuilt, moved or vacuumed. And a column that is away, damaged or incomplete needs no path of its own.
+
+// columnsOf returns the data columns of the set of a listed column, with what the draft has of them.
+func columnsOf(listed *client.Volume, had map[uint32]repo.Volume) []repo.Volume {
+	c, columns := listed.Column, make([]repo.Volume, listed.Column.Data)
+	for i := range columns {
+		id := c.First + uint32(i)
+		// A volume without a set may be a column that has become ordinary. The lookup decides that.
+		if v := had[id]; v.Column.Set == c.Set || !v.IsColumn() {
+			columns[i] = v
+		}
+		columns[i].ID, columns[i].Collection = id, listed.Collection
+	}
+	return columns
+}
+
+// A setCopy brings the data columns of one set up to date in the draft. It leaves the volumes that have become ordinary to a volumeCopy.
+type setCopy struct {
+	job     *job
+	listed  *client.Volume // any of its columns
+	volumes []repo.Volume  // in the draft, by position
+	meter   *pace.Meter
+	named   map[blob.Key]bool // nil until the names are saved
+
+	// These belong to one try.
+	reader  *setReader
+	columns map[int]*savedColumn // by position
+	wanted  positions            // the keys of columns
+	saved   map[blob.Key]positions
+}
+
+// run returns how many stripes of the saved rows lack a fragment.
+func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
+	for since := time.Now(); ; c.job.sets.forgive() {
+		before := lacking
+		if lacking, err = c.try(ctx); !errors.As(err, new(sourceError)) {
+			return lacking, err
+		}
+		if lacking > 0 && (lacking < before || before == 0) {
+			since = time.Now()
+		}
+		// One lost stripe must not keep all others out of the backup. The wait for the columns that are away is not repeated for each set.
+		late := time.Since(since) > remote.Patience
+		if (late || c.job.run.Draft.LostStripes > 0) && c.reader != nil && c.reader.hasEnough() {
+			return lacking, nil
+		}
+		if late || remote.IsDenied(err) || !pause.For(ctx, remote.RetryPause) {
+			return 0, fmt.Errorf("the large objects in the volumes from %d on can't be copied (%w): weed status says what is missing", c.volumes[0].ID, err)
+		}
+		if err := c.job.run.Flush(); err != nil { // the next try reads the indexes
+			return 0, err
+		}
+	}
+}
+
+// try returns a sourceError if another try may save more.
+func (c *setCopy) try(ctx context.Context) (lacking int, _ error) {
+	c.reader = nil
+	set, err := c.job.sets.locate(ctx, c.listed.ID)
+	switch {
+	case errors.Is(err, client.ErrNotFound), err == nil && set == nil:
+		return c.leave(ctx)
+	case err != nil:
+		return 0, sourceError{err}
+	case set.Set != c.listed.Column.Set || set.Data != len(c.volumes):
+		return 0, sourceError{fmt.Errorf("volume %d belongs to another store", c.listed.ID)}
+	}
+	c.reader = listSet(ctx, c.job.sets, set)
+	if err := c.open(ctx); err != nil {
+		return 0, err
+	}
+	if err := c.addMissing(ctx); err != nil {
+		return 0, err
+	}
+	for key := range c.named {
+		if c.saved[key] != c.wanted {
+			lacking++
+		}
+	}
+	if err := c.finish(ctx); err != nil {
+		return 0, err
+	}
+	// The rows of a store that is left out may name any stripe.
+	if lacking > 0 && c.reader.failed != 0 || len(c.job.SkipStores) > 0 && c.wanted != 0 && !c.reader.hasEnough() {
+		return lacking, sourceError{c.reader.failure}
+	}
+	return lacking, nil
+}
+
+// leave follows the end of a set. Its data columns are ordinary volumes if it has dissolved. Otherwise it was deleted, or never finished.
+func (c *setCopy) leave(ctx context.Context) (lacking int, _ error) {
+	for i := range c.volumes {
+		v := &c.volumes[i]
+		switch set, err := c.job.sets.locate(ctx, v.ID); {
+		case errors.Is(err, client.ErrNotFound):
+			*v, lacking = repo.Volume{ID: v.ID, Collection: v.Collection}, len(c.named)
+			c.asColumn(v)
+		case err != nil:
+			return 0, sourceError{err}
+		case set != nil:
+			return 0, sourceError{errors.New("their set is changing")}
+		default:
+			asOrdinary(v)
+		}
+	}
+	return lacking, nil
+}
+
+// asOrdinary forgets the fragments of a column, because a volumeCopy extends only a server's own log.
+func asOrdinary(v *repo.Volume) {
+	if v.IsColumn() {
+		*v = repo.Volume{ID: v.ID, Collection: v.Collection}
+	}
+}
+
+func (c *setCopy) asColumn(v *repo.Volume) {
+	of := c.listed.Column
+	if !v.IsColumn() {
+		*v = repo.Volume{ID: v.ID, Collection: v.Collection, Column: repo.Column{Set: of.Set, First: of.First, Scheme: stripe.Identity(of).Scheme}}
+	}
+	// With this superblock the column can be restored as an ordinary volume.
+	v.Head = record.Superblock{Version: record.Version3, Placement: blob.PlacementFromByte(of.Replication)}.AppendBinary(nil)
+}
+
+// open reads which fragments the draft has.
+func (c *setCopy) open(ctx context.Context) error {
+	c.columns, c.wanted, c.saved = map[int]*savedColumn{}, 0, map[blob.Key]positions{}
+	for position := range c.volumes {
+		v := &c.volumes[position]
+		if c.reader.ordinary&only(position) != 0 {
+			asOrdinary(v)
+			continue
+		}
+		c.asColumn(v)
+		column, err := c.job.openColumn(ctx, v)
+		if err != nil {
+			return err
+		}
+		if c.named == nil && c.reader.failed == 0 { // not while deletions wait, or while the backup may be needed soon
+			column.dropSparse(c.reader.isWhole)
+		}
+		for _, s := range column.segments {
+			for _, f := range s.Fragments {
+				c.saved[blob.Key(f.Key)] |= only(position)
+			}
+		}
+		c.columns[position], c.wanted = column, c.wanted|only(position)
+	}
+	return nil
+}
+
+func (c *setCopy) addMissing(ctx context.Context) error {
+	for _, key := range c.reader.inLogOrder() {
+		missing := c.wanted &^ c.saved[key]
+		if missing == 0 || !c.named[key] && !c.reader.isWhole(key) {
+			continue
+		}
+		got := c.reader.read(ctx, key, missing)
+		for position := range got.all() {
+			f := &c.reader.fragments[position]
+			if err := cmp.Or(c.columns[position].add(ctx, key, f, c.job.clock.Stamp(time.Now())), c.meter.Add(ctx, int64(len(f.Data)))); err != nil {
+				return err
+			}
+		}
+		c.saved[key] |= got
+		if err := cmp.Or(ctx.Err(), c.job.saveIfDue(ctx, func() error { return c.update(ctx) })); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// stays reports whether the point keeps a stripe. A stripe that a row names stays even if the cluster has lost it. Parts of any other stripe
+// are left out, because a restored store would have to find out that they are no loss.
+func (c *setCopy) stays(key blob.Key) bool {
+	unknown := len(c.job.SkipStores) > 0 && (c.reader.listed[key].in != 0 || !c.reader.hasEnough())
+	return c.named[key] || c.saved[key] == c.wanted && (c.reader.isWhole(key) || unknown)
+}
+
+func (c *setCopy) finish(ctx context.Context) error {
+	for _, column := range c.columns {
+		if err := column.flush(ctx); err != nil {
+			return err
+		}
+		if c.named != nil {
+			column.keep(c.stays)
+		}
+	}
+	return cmp.Or(c.update(ctx), c.job.saveIfDue(ctx, nil))
+}
+
+func (c *setCopy) update(ctx context.Context) (err error) {
+	for _, column := range c.columns {
+		err = cmp.Or(err, column.update(ctx))
+	}
+	return err
+}
