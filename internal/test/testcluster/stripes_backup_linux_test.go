@@ -49,8 +49,8 @@ func TestStripesAreSavedWithTwoDeadDisks(t *testing.T) {
 	s, saved := newStripedStore(t, 1, 0), filepath.Join(t.TempDir(), "backup")
 	now, older := testcluster.Place{}, testcluster.Place{Wrap: released(t, "0.6.0")}
 	s.start(s.m, 8, "-survive=2", "-secretFile="+s.secret)
-	s.awaitMargin(s.m, 2)
 	s.open()
+	s.awaitMargin(s.m, 2)
 	master, load := "-master="+s.m.at.Addr, s.startLoad()
 	backUp := func() { s.wantTool(now, 0, "", "backup", "-all", "-to="+saved, "-keep=1", master) }
 	backUp()
@@ -90,7 +90,7 @@ func TestStripesAreSavedWithTwoDeadDisks(t *testing.T) {
 				fresh.alone(fresh.m, "-dir="+fresh.m.dir, "-s3.config="+fresh.identities, quickScrubs, "-secretFile="+s.secret)
 			} else {
 				fresh.start(fresh.m, disks, "-survive=2", quickScrubs, "-master.repairDelay=10m", "-secretFile="+s.secret)
-				fresh.awaitMargin(fresh.m, 2)
+				fresh.awaitHealth()
 				fresh.wantTool(now, 0, "is restored", "restore", "-from="+saved, "-master="+fresh.m.at.Addr)
 				if n := fresh.countColumns(); n%8 != 0 || (n > 0) != (disks == 8) {
 					t.Errorf("the restore has ended with %d columns", n)
