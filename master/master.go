@@ -56,7 +56,8 @@ type Config struct {
 	Pulse time.Duration
 	// RepairDelay is how long a copy may be missing before another server gets one (10 min).
 	RepairDelay time.Duration
-	// GarbageThreshold is the share of a volume's bytes, 0 to 1, that must be deleted for a vacuum (0.3).
+	// GarbageThreshold is the share of a volume's bytes, 0 to 1, that must be deleted for a vacuum. With 0 it is 0.3 on idle disks,
+	// and vacuums are later while clients write.
 	GarbageThreshold float64
 	// Erasure says whether and how volumes are erasure-coded, unless their collection has a policy (off, unless the cluster
 	// is to survive losses).
@@ -175,6 +176,7 @@ type Master struct {
 func New(cfg Config, deps Deps) (*Master, error) { return newOnClock(cfg, deps, async.RealTime{}) }
 
 func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
+	late := cfg.GarbageThreshold == 0
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
@@ -186,7 +188,7 @@ func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
 		deps.Registry = prometheus.NewRegistry()
 	}
 	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
-		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter, NoStripes: cfg.NoStripes,
+		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, LateVacuums: late, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter, NoStripes: cfg.NoStripes,
 		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive}, deps.Logger, clock)
 	if deps.Now != nil {
 		n.Now = deps.Now

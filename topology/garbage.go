@@ -35,22 +35,60 @@ func (t *Tree) Wasteful() []blob.VolumeID {
 				ids = append(ids, id)
 			}
 		}
-		full := slices.ContainsFunc(n.disks, func(d wire.Disk) bool { return d.ShortBytes > 0 })
 		for id, c := range n.columns {
-			if garbage := c.info.DeletedByteCount; garbage > 0 && (full || float64(garbage) >= t.cfg.GarbageShare*float64(c.info.SizeBytes)) {
+			if garbage := c.info.DeletedByteCount; garbage > 0 && float64(garbage) >= t.cfg.GarbageShare*float64(c.info.SizeBytes) {
 				ids = append(ids, id)
 			}
 		}
-		if !full {
-			continue
-		}
-		for id, r := range n.volumes {
-			if slices.ContainsFunc(r.volume.copies, func(c *replica) bool { return c.deletedBytes > 0 }) {
-				ids = append(ids, id)
-			}
+		if slices.ContainsFunc(n.disks, func(d wire.Disk) bool { return d.ShortBytes > 0 }) {
+			ids = n.appendWithGarbage(ids)
 		}
 	}
 	t.mu.RUnlock()
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// WithGarbageOn returns the volumes of a server that have any garbage.
+func (t *Tree) WithGarbageOn(server string) []blob.VolumeID {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if n := t.nodes[server]; n != nil {
+		return n.appendWithGarbage(nil)
+	}
+	return nil
+}
+
+func (n *node) appendWithGarbage(ids []blob.VolumeID) []blob.VolumeID {
+	for id, c := range n.columns {
+		if c.info.DeletedByteCount > 0 {
+			ids = append(ids, id)
+		}
+	}
+	for id, r := range n.volumes {
+		if slices.ContainsFunc(r.volume.copies, func(c *replica) bool { return c.deletedBytes > 0 }) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// noteGrowth is called before a report replaces the last report of its volume.
+func (n *node) noteGrowth(info *wire.VolumeInfo) {
+	id, now := blob.VolumeID(info.ID), ExtentOf(info).Length
+	if r := n.volumes[id]; r != nil && !n.reborn {
+		n.appendedBytes += now - min(now, r.extent().Length)
+	} else if c := n.columns[id]; c != nil && !n.reborn {
+		n.appendedBytes += now - min(now, ExtentOf(&c.info).Length)
+	}
+}
+
+// Appended returns by how many bytes the logs of a server have grown since it joined the tree.
+func (t *Tree) Appended(server string) uint64 {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	if n := t.nodes[server]; n != nil {
+		return n.appendedBytes
+	}
+	return 0
 }

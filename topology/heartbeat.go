@@ -120,7 +120,7 @@ func (t *Tree) takeVolumes(now time.Time, n *node, hb *wire.Heartbeat, out *Outc
 	var crowded []*layout
 	for i := range hb.Volumes {
 		info := &hb.Volumes[i]
-		if info.Column.Set != 0 {
+		if n.noteGrowth(info); info.Column.Set != 0 {
 			t.putColumn(n, info)
 			continue
 		} else if c := n.columns[blob.VolumeID(info.ID)]; c != nil {

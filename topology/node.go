@@ -43,6 +43,8 @@ type node struct {
 	hailed      bool // it has said that it is there, and has yet to report
 	reborn      bool // the last heartbeat was the first of its life
 
+	appendedBytes uint64 // see Appended
+
 	round    uint32 // counts the full heartbeats
 	max      int    // slots
 	blocked  int    // slots without a volume that can't get one, as there is no room on the disk

@@ -24,7 +24,10 @@ type results struct {
 }
 
 // isolatedBench is a bench that runs in namespaces of its own.
-type isolatedBench struct{ *bench }
+type isolatedBench struct {
+	*bench
+	diskBytes int // of each modelled disk; 0 is slowDiskBytes
+}
 
 // isolated runs a part in a child process with its own network and mounts. The part may then add addresses and mount file systems
 // without root, and nothing of that outlives it.
@@ -52,7 +55,7 @@ func asRoot(name string, run func(isolatedBench) error) part {
 func unshared(name string, run func(isolatedBench) error, namespaces ...string) part {
 	return part{name, func(b *bench) error {
 		if file := os.Getenv(insideEnv); file != "" {
-			return isolatedBench{b}.runInside(file, run)
+			return isolatedBench{bench: b}.runInside(file, run)
 		}
 		self, err := os.Executable()
 		if err != nil {

@@ -17,14 +17,14 @@ import (
 
 // s3Client signs requests as current SDKs do over plain HTTP: with the hash of the body.
 type s3Client struct {
-	addr        string
-	scheme      string // with its ://
-	http        *http.Client
-	connections int
+	addr, bucket string
+	scheme       string // with its ://
+	http         *http.Client
+	connections  int
 }
 
 func newS3Client(g *gateway, connections int) *s3Client {
-	c := &s3Client{addr: g.addr, scheme: g.scheme, http: uploader(connections), connections: connections}
+	c := &s3Client{addr: g.addr, bucket: s3Bucket, scheme: g.scheme, http: uploader(connections), connections: connections}
 	return c
 }
 
@@ -42,14 +42,14 @@ func newS3Body(content []byte) s3Body {
 // do sends a request for /bucket/target and passes the answer on to read. Fields are names and values.
 func (c *s3Client) do(method, target string, body s3Body, read func(http.Header, io.Reader) error, fields ...string) error {
 	h := request.Head{Method: method, Host: c.addr}
-	h.SetTarget("/" + s3Bucket + target)
+	h.SetTarget("/" + c.bucket + target)
 	for i := 0; i < len(fields); i += 2 {
 		h.Fields = append(h.Fields, request.Field{Name: fields[i], Value: fields[i+1]})
 	}
 	if _, err := s3Key.Sign(&h, body.hash, time.Now()); err != nil {
 		return err
 	}
-	req, err := http.NewRequest(method, c.scheme+c.addr+"/"+s3Bucket+target, bytes.NewReader(body.bytes)) //nolint:noctx // ends with the run
+	req, err := http.NewRequest(method, c.scheme+c.addr+"/"+c.bucket+target, bytes.NewReader(body.bytes)) //nolint:noctx // ends with the run
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func (b isolatedBench) onPlainDisk(measure func(*plainDisk) error) (err error) {
 		}
 		err = errors.Join(err, os.RemoveAll(root))
 	}()
-	if err := errors.Join(os.Mkdir(d.dir, 0o700), makeImage(filepath.Join(root, "disk"))); err != nil {
+	if err := errors.Join(os.Mkdir(d.dir, 0o700), makeImage(filepath.Join(root, "disk"), slowDiskBytes)); err != nil {
 		return err
 	}
 	if err := d.attach("0"); err != nil {

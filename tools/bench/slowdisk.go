@@ -103,14 +103,14 @@ func (isolatedBench) retry(step func() error) (err error) {
 }
 
 // makeImage creates a file with an empty ext4. Lazy inode tables would be written in the background, during the measurement.
-func makeImage(image string) error {
-	return errors.Join(command("truncate", "-s", strconv.Itoa(slowDiskBytes), image),
+func makeImage(image string, bytes int) error {
+	return errors.Join(command("truncate", "-s", strconv.Itoa(bytes), image),
 		command("mkfs.ext4", "-q", "-b", "4096", "-E", "lazy_itable_init=0,lazy_journal_init=1", image))
 }
 
 func (b isolatedBench) startModel(d *slowDisk, model string, flags []string) error {
 	image := d.dir + ".image"
-	if err := makeImage(image); err != nil {
+	if err := makeImage(image, cmp.Or(b.diskBytes, slowDiskBytes)); err != nil {
 		return err
 	}
 	cmd := exec.Command(model, append(slices.Clone(flags), image, d.control)...)

@@ -51,7 +51,7 @@ func (f *masterFlags) register(flags *pflag.FlagSet, prefix, mdir, mdirUsage str
 	flags.DurationVar(&f.repairDelay, prefix+"repairDelay", 10*time.Minute, "Replace a missing copy of a volume on another server after this `time`, such as "+
 		"90s, 10m or 2h.")
 	flags.Float64Var(&f.garbageThreshold, prefix+"garbageThreshold", 0.3, "Compact a volume when deleted files take this `share` of it: above 0, and at most "+
-		"1.")
+		"1. Without this flag, a busy disk waits for 0.75, or until it needs the space.")
 	flags.DurationVar(&f.tokenLife, prefix+"tokenLife", trust.Life, "The `time` within which a client must start an upload after it has asked for a file id. "+
 		"This applies to a cluster with a secret.")
 	// These have no prefix: they describe the whole cluster.
@@ -83,8 +83,10 @@ func (f *masterFlags) config(n node) (master.Config, error) {
 	if cfg.RepairDelay = f.repairDelay; f.repairDelay <= 0 {
 		errs[4] = fmt.Errorf("-%srepairDelay: %v is too short: give more than 0", f.prefix, f.repairDelay)
 	}
-	if cfg.GarbageThreshold = f.garbageThreshold; !(f.garbageThreshold > 0 && f.garbageThreshold <= 1) {
+	if !(f.garbageThreshold > 0 && f.garbageThreshold <= 1) {
 		errs[5] = fmt.Errorf("-%sgarbageThreshold: %v is not a share above 0 and up to 1", f.prefix, f.garbageThreshold)
+	} else if f.flags.Changed(f.prefix + "garbageThreshold") {
+		cfg.GarbageThreshold = f.garbageThreshold
 	}
 	if cfg.TokenLife = f.tokenLife; f.tokenLife < time.Second {
 		errs[6] = fmt.Errorf("-%stokenLife: %v is too short: give 1s or more", f.prefix, f.tokenLife)

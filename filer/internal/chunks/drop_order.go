@@ -46,13 +46,25 @@ func (d *dropper) gather(ctx context.Context, after string) (backlog, error) {
 		if err := d.extend(ctx, &b); err != nil {
 			return b, err
 		}
-		if len(b.chunks)-before < massDrops || len(b.chunks) >= maxBacklog || b.held > 0 || time.Since(began) >= gatherTime {
+		// Writers that are paced wait for this space.
+		if countKeys(b.chunks[before:]) < massDrops || d.owner.claims.pace.bytesPerSecond.Load() > 0 ||
+			len(b.chunks) >= maxBacklog || b.held > 0 || time.Since(began) >= gatherTime {
 			return b, nil
 		}
 		if !pause.For(ctx, dropDelay) {
 			return b, ctx.Err()
 		}
 	}
+}
+
+// countKeys counts the fragments of a stripe once, because they are on different disks.
+func countKeys(list []doomed) (n int) {
+	for i := range list {
+		if i == 0 || list[i].id.Key != list[i-1].id.Key {
+			n++
+		}
+	}
+	return n
 }
 
 // extend adds drops to a backlog until it is full, or the store has no more that may be deleted.

@@ -16,7 +16,7 @@ const (
 	paceLasts = time.Minute
 )
 
-// pace slows uploads to the rate that the masters name while erasure coding frees space. Without it, clients would take the last space
+// pace slows uploads to the rate that the masters name while encodings or vacuums free space. Without it, clients would take the last space
 // at once, and then fail for as long as an encoding takes.
 type pace struct {
 	bytesPerSecond atomic.Int64 // from the latest assign; 0 for no limit

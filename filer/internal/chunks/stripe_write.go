@@ -16,7 +16,6 @@ import (
 	"weed/internal/blob"
 	"weed/internal/erasure/stripe"
 	"weed/internal/task/outage"
-	"weed/internal/wire"
 )
 
 const (
@@ -97,7 +96,7 @@ func (s *Store) uploadStripe(ctx context.Context, data []byte, key Placement) (s
 			return stored{}, ctx.Err()
 		}
 		s.claims.giveUp(taken.claim)
-		if failed = l.Volume(position); client.RefusalOf(err) == wire.RefusedVolumeFull && filled < mostFilled {
+		if failed = l.Volume(position); isFilled(err) && filled < mostFilled {
 			filled++
 			continue
 		}

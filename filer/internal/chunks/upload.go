@@ -108,13 +108,18 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 		s.claims.giveUp(taken.claim)
 		avoid, last = taken.fid.Volume, err
 		// On small disks, several volumes fill at once. That is no fault, and the masters say when no space is left.
-		if (errors.Is(err, client.ErrNoSpace) || client.RefusalOf(err) == wire.RefusedVolumeFull) && filled < mostFilled {
+		if isFilled(err) && filled < mostFilled {
 			filled++
 		} else {
 			attempt++
 		}
 	}
 	return codec.Chunk{}, slot{}, last
+}
+
+// isFilled reports whether a volume or its disk has no space for a write.
+func isFilled(err error) bool {
+	return errors.Is(err, client.ErrNoSpace) || client.RefusalOf(err) == wire.RefusedVolumeFull
 }
 
 // refused reports whether another volume may accept the write that failed with err.

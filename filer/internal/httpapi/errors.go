@@ -155,7 +155,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not respond: try again", RetryAfterSeconds: 2},
 	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer is shutting down: try again", RetryAfterSeconds: 2},
 	{Kind: client.ErrSlowDown, Status: http.StatusServiceUnavailable, Refusal: wire.RefusedSlowDown, RetryAfterSeconds: 1,
-		Text: wire.SlowDownText + ": the disks are nearly full, and erasure coding is freeing space"},
+		Text: wire.SlowDownText + ": the disks are nearly full, and space is being freed"},
 	{Kind: client.ErrNoFreeVolumes, Status: http.StatusInsufficientStorage, Text: "no volume accepts the file: volume servers are down, or their disks or slots are full, or its replication needs more servers (weed shell -c volume.list says more)"},
 	{Kind: client.ErrNoSpace, Status: http.StatusInsufficientStorage, Text: "the disks of the volume servers are full"},
 	{Kind: client.ErrTooLarge, Status: http.StatusRequestEntityTooLarge, Text: "the volume servers refuse chunks of this size: choose a smaller maxMB"},

@@ -11,7 +11,7 @@ import (
 )
 
 // A first copy writes faster than erasure coding frees space, so the mirror's disks may be full for a while. That is no failure of a key.
-var errFreeing = errors.New("the mirror's disks are nearly full, and erasure coding is freeing space")
+var errFreeing = errors.New("the mirror's disks are nearly full, and space is being freed")
 
 // freeingRest is for how long a sender begins no message after errFreeing. The mirror would read the contents only to refuse them.
 const freeingRest = 2 * time.Second

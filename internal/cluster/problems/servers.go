@@ -92,7 +92,7 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 	switch fullAt := time.Unix(d.FullAtSecond, 0).UTC(); {
 	case d.Stuck != "":
 		note(DiskDrainStuck, Fields{"reason": d.Stuck})
-	case d.Use != "":
+	case d.Use != "", d.Freeing:
 	case d.IsFull():
 		short := "some"
 		if d.ShortBytes > 0 {

@@ -86,7 +86,7 @@ func sumOf(pages iter.Seq2[[]version, error], count func(bytes int64)) (sum uint
 // A spaceError says that the cluster has no space for a version now. It hides its cause, so that nobody repeats the call without a pause.
 type spaceError struct {
 	text    string
-	freeing bool // erasure coding is freeing space
+	freeing bool // space is being freed
 }
 
 func (e *spaceError) Error() string { return e.text }

@@ -26,6 +26,6 @@ func (h *Controller) Start() { h.term.Jobs.Start(func() { h.term.EveryPulse(nil,
 func (h *Controller) look() {
 	h.noteTroubles()
 	if !h.term.Warming() {
-		h.Growth.sample(h.term.Now(), h.term.Tree.WalkServers)
+		h.Growth.sample(h.term.Now(), h.term.Tree.WalkServers, func() map[string]uint64 { return garbageOf(h.term) })
 	}
 }

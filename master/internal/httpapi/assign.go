@@ -60,7 +60,7 @@ func (h blobRoutes) appendLimits(b []byte, target *topology.Target) []byte {
 	return b
 }
 
-// orSlowDown replaces the error of a write that has found no space, if erasure coding is about to free some.
+// orSlowDown replaces the error of a write that has found no space, if an encoding or a vacuum is about to free some.
 func (h blobRoutes) orSlowDown(err error) error {
 	if err == nil || !h.Redundancy.Freeing.Expected() {
 		return err

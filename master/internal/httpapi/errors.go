@@ -19,7 +19,7 @@ import (
 	"weed/topology"
 )
 
-var errSlowDown = errors.New(wire.SlowDownText + ": the disks are nearly full, and erasure coding is freeing space")
+var errSlowDown = errors.New(wire.SlowDownText + ": the disks are nearly full, and space is being freed")
 
 // errorTable maps failures to responses.
 var errorTable = httpx.ErrorTable{

@@ -53,7 +53,7 @@ func (h internalRoutes) assignStripes(asked *wire.AssignStripes) (none wire.Stri
 	if err != nil {
 		return none, err
 	}
-	pace, data := h.Redundancy.Freeing.Pace(), int64(set.Scheme.Data)
+	pace, data := h.Redundancy.Openings.Pace(set), int64(set.Scheme.Data)
 	return wire.StripeAssignment{Set: h.Term.LocateSet(set), FID: keys.FID().String(), Count: asked.Count,
 		MostBytes: data * h.Allocate.RangeBytes(target, pace/data), BytesPerSecond: pace}, nil
 }
@@ -132,8 +132,11 @@ func (u *usage) addSet(f *plan.SetFacts) {
 		if info.Causes().Has(wire.ReadOnlyDisk) { // it misses deletes and vacuums
 			continue
 		}
-		if share := garbageShare(info); share > 0 && share >= u.GarbageThreshold {
-			u.DueBytes, u.vacuumBytes = u.DueBytes+info.DeletedByteCount, u.vacuumBytes+info.SizeBytes
+		if share := garbageShare(info); share >= u.GarbageThreshold {
+			u.DueBytes += info.DeletedByteCount
+		}
+		if f.IsVacuumDue(f.Set.Columns[position].Holder, info) {
+			u.vacuumBytes += info.SizeBytes
 		}
 		if info.SizeBytes > largest.SizeBytes {
 			largest = info

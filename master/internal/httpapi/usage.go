@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/plan"
@@ -17,18 +18,21 @@ type usage struct {
 	*wire.Overview
 	servers     map[state.ServerID]*wire.ServerOverview
 	losses      int
-	vacuumBytes uint64 // the size of the volumes that are due for a vacuum
+	vacuums     space.Vacuums
+	recoding    map[state.ServerID]bool // the holders of coded volumes that are due for a vacuum
+	vacuumBytes uint64                  // the size of the volumes that are due for a vacuum
 }
 
 // addUsage adds the volume servers that are up, and all figures that need a pass over the volumes.
 func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 	t := h.Term
-	u := usage{Overview: o, servers: map[state.ServerID]*wire.ServerOverview{}, losses: t.Machine.Survive().Losses}
+	u := usage{Overview: o, servers: map[state.ServerID]*wire.ServerOverview{}, losses: t.Machine.Survive().Losses, vacuums: h.Redundancy.Freeing.Vacuums(),
+		recoding: map[state.ServerID]bool{}}
 	var names []state.ServerID
 	t.Tree.WalkServers(func(s topology.ServerStatus) {
 		_, shardBytes := h.Redundancy.ShardsOn(state.ServerID(s.Name))
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, FreeSlots: s.Free,
-			Machine: s.Machine, Disks: h.Health.Growth.Forecast(s.Name, s.Disks, t.Now()), Draining: t.Tree.Draining(s.Name), Usage: wire.Usage{Bytes: uint64(shardBytes)}})
+			Machine: s.Machine, Disks: s.Disks, Draining: t.Tree.Draining(s.Name), Usage: wire.Usage{Bytes: uint64(shardBytes)}})
 		names = append(names, state.ServerID(s.Name))
 	})
 	for i, name := range names {
@@ -52,6 +56,13 @@ func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 			}
 		}
 	})
+	for name, s := range u.servers {
+		s.Disks = h.Health.Growth.Forecast(string(name), s.Disks, s.GarbageBytes, t.Now())
+		for i := range s.Disks {
+			d := &s.Disks[i]
+			d.Freeing = d.ShortBytes > 0 && d.ShortBytes < s.GarbageBytes && (u.vacuums.Freeing[string(name)] || u.recoding[name] && h.Redundancy.Freeing.Pace() > 0)
+		}
+	}
 	return u.vacuumBytes
 }
 
@@ -69,6 +80,7 @@ func (u *usage) addPieces(f *plan.Facts) (counted bool) {
 		}
 	}
 	for i := 0; i < len(f.Shards) && share > 0; i++ {
+		u.recoding[f.Shards[i].On] = u.recoding[f.Shards[i].On] || u.vacuums.Chosen[f.ID]
 		garbage := uint64(share * float64(f.Shards[i].Bytes))
 		if u.of(f.Shards[i].On).GarbageBytes += garbage; share >= u.GarbageThreshold {
 			u.DueBytes += garbage
@@ -95,7 +107,7 @@ func (u *usage) addCopy(server state.ServerID, info wire.VolumeInfo, v *state.Vo
 	if first {
 		sum := u.Collections[info.Collection]
 		sum.Add(&info)
-		if u.Collections[info.Collection] = sum; share > 0 && share >= u.GarbageThreshold {
+		if u.Collections[info.Collection] = sum; v != nil && u.vacuums.Due(v.ID, string(v.Primary), share, u.GarbageThreshold) {
 			u.vacuumBytes += info.SizeBytes
 		}
 		if v != nil && v.Wanted().Copies() == 1 {

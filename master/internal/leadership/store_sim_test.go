@@ -71,7 +71,7 @@ func startSimStore(t *testing.T, losses int, limit int64, change func(*node.Conf
 		n.Orders, n.Metrics = s, termtest.Counters()
 		n.Cfg.VolumeSizeLimitBytes, n.Cfg.GarbageThreshold, n.Cfg.ErasureAfter = uint64(s.limit), 0.3, 7*24*time.Hour
 		n.Cfg.DefaultReplication, n.Cfg.RepairDelay, n.Cfg.Pulse = blob.Placement{Servers: 1}, 20*time.Second, 5*time.Second
-		if losses == 0 {
+		if n.Cfg.LateVacuums = true; losses == 0 {
 			n.Cfg.Erasure = state.Policy{Mode: state.Auto}
 		}
 		if *simLog {

@@ -32,6 +32,7 @@ type Config struct {
 	Pulse                time.Duration
 	RepairDelay          time.Duration
 	GarbageThreshold     float64
+	LateVacuums          bool // the threshold is the default, and holds only for servers that clients do not write to
 	Erasure              state.Policy
 	ErasureAfter         time.Duration
 	NoStripes            bool

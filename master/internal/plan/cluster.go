@@ -76,6 +76,7 @@ type Cluster struct {
 	After            time.Duration
 	SizeLimitBytes   uint64
 	GarbageThreshold float64
+	Vacuums          space.Vacuums
 }
 
 // Server never returns nil. An unknown server is gone, and has a data center of its own.

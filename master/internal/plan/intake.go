@@ -1,6 +1,13 @@
 package plan
 
-import "weed/internal/cluster/space"
+import (
+	"slices"
+
+	"weed/internal/blob"
+	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/state"
+)
 
 // measureIntake sets intake, tight and refusing, for new blobs with so many copies. They describe the whole store, so one small disk
 // does not make it tight.
@@ -29,4 +36,22 @@ func (f *Facts) isDueEarly() bool {
 	// A smaller volume gains little, and stays a volume with all its files and records. In a full store that would never end. But while
 	// other disks have space, no more volumes come to the full disk.
 	return onFull && f.Losses > 0 && !f.Tight && !f.nearlyEmpty()
+}
+
+// IntakeOf returns the bytes of new blobs that fit as stripes like those of a set.
+func (c *Cluster) IntakeOf(set *state.Set) int64 {
+	spare, _, _ := c.pool(func(s *Server) int64 { return s.Free.Spare })
+	return spare.Fits(c.layoutOf(set.Scheme, set.Placement))
+}
+
+// IsVacuumDue reports whether a volume or a column is to be vacuumed for its garbage now.
+func (c *Cluster) IsVacuumDue(primary state.ServerID, info *wire.VolumeInfo) bool {
+	return c.Vacuums.Due(blob.VolumeID(info.ID), string(primary), float64(info.DeletedByteCount)/float64(max(info.SizeBytes, 1)), c.GarbageThreshold)
+}
+
+// AwaitsVacuums reports whether a server lacks the space for a new column only until its vacuums have advanced.
+func (c *Cluster) AwaitsVacuums() bool {
+	return !c.Depleted && slices.ContainsFunc(c.Servers, func(s *Server) bool {
+		return c.Vacuums.Freeing[string(s.Name)] && !s.Free.Takes(s.Free.Volume/shareOfFullSize)
+	})
 }

@@ -41,7 +41,7 @@ func (c *coded) replace() (ending bool) {
 		again = "compacting it for a narrower scheme, because a server is being drained"
 	case outdone:
 		again = "compacting it for the scheme " + better.String()
-	case c.Memory.Vacuum, c.relievesFullDisk(), primary.DeletedByteCount > 0 && float64(primary.DeletedByteCount) >= c.GarbageThreshold*float64(primary.SizeBytes):
+	case c.Memory.Vacuum, c.relievesFullDisk(), c.IsVacuumDue(c.Volume.Primary, &primary.VolumeInfo):
 		again = "vacuuming it"
 	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare):
 		again = "compacting it, because much was written since its encoding"

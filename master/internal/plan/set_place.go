@@ -72,10 +72,20 @@ func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
 // takesColumn reports whether a server can create a column now, if it has the space and a slot.
 func takesColumn(s *Server) bool { return s.Presence >= Unknown && s.Columns && !s.Draining }
 
-// keptSlots returns the free slots that new sets leave on a server: for small objects, for degraded writes and for repairs.
-func keptSlots(s *Server) int {
+// hasSlotsToSpare reports whether a new set leaves some slots on a server: for small objects, for degraded writes and for repairs.
+// Slots that only lack space count, because vacuums bring them back.
+func hasSlotsToSpare(s *Server) bool {
 	const fewest, share, most = 2, 4, 8
-	return min(max(s.Slots/share, fewest), most)
+	unused := s.FreeSlots
+	for i := range s.Disks {
+		unused += max(s.Disks[i].Slots-s.Disks[i].Volumes-s.Disks[i].FreeSlots, 0)
+	}
+	return s.FreeSlots > 0 && unused > min(max(s.Slots/share, fewest), most)
+}
+
+// takesPutsOf reports whether so many new bytes fit now, and after the running jobs. A vacuum does not count, because it has the reserve.
+func takesPutsOf(s *Server, bytes int64, claims space.Claims) bool {
+	return s.Free.Takes(bytes) && bytes <= s.Free.With(claims[string(s.Name)]).Final()
 }
 
 // WantedSets returns how many sets of a scheme take the stripes of one wish at a time.
@@ -109,7 +119,7 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 		return nil, errors.New("several disks are down or full")
 	}
 	holders := w.spread(c, scheme, busy, func(s *Server) bool {
-		return takesColumn(s) && s.FreeSlots > keptSlots(s) && s.Free.With(claims[string(s.Name)]).Takes(s.Free.Volume/shareOfFullSize)
+		return takesColumn(s) && hasSlotsToSpare(s) && takesPutsOf(s, s.Free.Volume/shareOfFullSize, claims)
 	})
 	if holders == nil {
 		return nil, fmt.Errorf("%s needs %d disks that are up and upgraded, with free space and several free slots", scheme, scheme.Shards())
@@ -154,7 +164,7 @@ func (f *SetFacts) free(s *Server) space.Free { return s.Free.With(f.Claims[stri
 func (f *SetFacts) Assignable() bool {
 	refuses := func(position int) bool {
 		r, on := f.Recorded(position), f.holder(position)
-		return r == nil || r.ReadOnly || f.isSpent(position) || on.Draining || !f.free(on).Takes(1)
+		return r == nil || r.ReadOnly || f.isSpent(position) || on.Draining || !takesPutsOf(on, 1, f.Claims)
 	}
 	breaks, _ := f.breaksPolicy()
 	return f.Set.State == state.Writable && !breaks && !f.NoStripes && f.count(refuses) == 0 && f.excess(f.Set.Holders()) == 0

@@ -59,6 +59,7 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 			c.joined[s.ID] = time.Time{} // before this term
 		}
 	}
+	c.Freeing.touch = c.touch
 	c.Freeing.now, c.Drains.c, c.balancer.c = t.Now, c, c
 	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, last: &plan.Cluster{}}
 	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}

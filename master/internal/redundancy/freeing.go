@@ -1,10 +1,16 @@
 package redundancy
 
 import (
+	"cmp"
+	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
+	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/master/internal/plan"
+	"weed/master/state"
 )
 
 const (
@@ -19,23 +25,51 @@ const (
 	slowestPace = 256 << 10
 )
 
-// Freeing says whether erasure coding is making space in a store that is nearly full, and how fast clients should write meanwhile.
+// Freeing says whether encodings or vacuums are making space in a store that is nearly full, and how fast clients should write meanwhile.
 // Its methods may be called concurrently.
 type Freeing struct {
 	now      func() time.Time
+	touch    func(...blob.VolumeID)
+	vacuums  atomic.Pointer[space.Vacuums]
 	until    atomic.Int64 // in Unix nanoseconds
 	pace     atomic.Int64
 	unjudged atomic.Bool // a copy has stopped taking blobs, and no round has seen that yet
 }
 
-// note follows a round in which volumes of a tight store were being encoded.
-//
-// Writers get the rate at which the free space would last until the next encoding has ended. That rate falls as the space does, so
-// it settles at the rate of the encodings, whatever that is.
+// Vacuums returns the latest choice of vacuums.
+func (fr *Freeing) Vacuums() space.Vacuums { return *cmp.Or(fr.vacuums.Load(), &space.Vacuums{}) }
+
+// NoteVacuums replaces that choice, and has the planner look at the volumes that are new in it.
+func (fr *Freeing) NoteVacuums(next space.Vacuums) {
+	before := fr.Vacuums()
+	fr.vacuums.Store(&next)
+	fresh := slices.DeleteFunc(slices.Collect(maps.Keys(next.Chosen)), func(id blob.VolumeID) bool { return before.Chosen[id] })
+	if len(fresh) > 0 || len(next.Freeing) != len(before.Freeing) {
+		fr.touch(fresh...)
+	}
+}
+
+// paceFor returns the rate at which the space for so many bytes would last until the next encoding or vacuum has ended, and at least
+// for some time. That rate falls as the space does, so it settles at the rate of those steps, whatever that is.
+func paceFor(intake int64, servers *plan.Cluster, least time.Duration) int64 {
+	horizon := max(float64(servers.VolumeBytes)/slowestEncoding, least.Seconds())
+	return max(int64(float64(intake)/horizon), slowestPace)
+}
+
+// note follows a round in which space was being freed in a tight store.
 func (fr *Freeing) note(servers *plan.Cluster, pulse time.Duration) {
-	horizon := max(float64(servers.VolumeBytes)/slowestEncoding, shortestHorizon.Seconds())
-	fr.pace.Store(max(int64(float64(servers.Intake)/horizon), slowestPace))
+	fr.pace.Store(paceFor(servers.Intake, servers, shortestHorizon))
 	fr.until.Store(servers.Now.Add(freeingPulses * pulse).UnixNano())
+}
+
+// Pace is Freeing.Pace for the stripes of a set. A set may need all disks, so one disk that is short of space counts.
+func (o *Openings) Pace(set *state.Set) int64 {
+	c := o.sets.c
+	if !c.Freeing.lasts() && len(c.Freeing.Vacuums().Freeing) == 0 {
+		return 0
+	}
+	servers := c.look()
+	return paceFor(servers.IntakeOf(set), servers, max(shortestHorizon, servers.Pulse))
 }
 
 func (fr *Freeing) lasts() bool { return fr.now().UnixNano() < fr.until.Load() }
@@ -64,7 +98,7 @@ func (c *Controller) noteSpace(servers *plan.Cluster) {
 	}
 	if !servers.Tight {
 		c.Freeing.until.Store(0)
-	} else if len(c.agenda.encoding) > 0 {
+	} else if len(c.agenda.encoding)+len(servers.Vacuums.Freeing) > 0 {
 		c.Freeing.note(servers, c.term.Cfg.Pulse)
 	}
 }

@@ -29,7 +29,7 @@ func (c *Controller) survey() *plan.Cluster {
 	t, view := c.term, c.term.Machine.View()
 	now := &plan.Cluster{Now: t.Now(), TermBegan: t.Started, Overdue: c.overdue(), Pulse: t.Cfg.Pulse, Losses: t.Losses(), Default: t.DefaultPlacement(),
 		Policies: view.Policies(), After: t.Cfg.ErasureAfter, SizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, GarbageThreshold: t.Cfg.GarbageThreshold,
-		Machines: t.Tree.Machines(), Warming: t.Warming(), CatchingUp: t.CatchingUp(), NoStripes: t.Cfg.NoStripes}
+		Vacuums: c.Freeing.Vacuums(), Machines: t.Tree.Machines(), Warming: t.Warming(), CatchingUp: t.CatchingUp(), NoStripes: t.Cfg.NoStripes}
 	now.Flag, now.Wide = t.ErasurePolicy()
 	now.Blind = now.Warming || now.CatchingUp || c.recovery.Waits()
 	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that

@@ -74,7 +74,11 @@ func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	c.Sets.noteHeartbeat(hb)
 	policy, _ := c.term.ErasurePolicy()
 	// On a disk that is nearly full, an encoding can't wait for the sweep.
-	hurries := policy.Encodes() && c.term.FreeOf(hb.Disks).Tight()
+	tight := c.term.FreeOf(hb.Disks).Tight()
+	hurries := policy.Encodes() && tight
+	if tight {
+		async.Kick(c.term.VacuumsDue)
+	}
 	var ids []blob.VolumeID
 	for _, id := range hb.Gone {
 		ids = append(ids, blob.VolumeID(id))

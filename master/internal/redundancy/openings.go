@@ -22,6 +22,8 @@ import (
 const (
 	// A writer waits so long for a new set, and for the report of a server that has failed a put. Then it stores copies.
 	creationWait, suspectWait = 2 * time.Second, 300 * time.Millisecond
+	// vacuumWait is how long a writer waits for the space of a set. Its copies would take more than twice that space. A gateway waits for 10 s.
+	vacuumWait = 7 * time.Second
 	// fallbackPulses is for how many heartbeat intervals status tells that a writer has found no set.
 	fallbackPulses = 12
 	maxWishes      = 1024 // whose failures are remembered
@@ -57,10 +59,16 @@ func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) *state.Set {
 	if set := t.Machine.View().SetOf(failed); slices.Contains(sets, set) { // the report does not explain the failure
 		o.failing.note(set.Columns[failed-set.First].Holder, t.Now())
 	}
-	if !enough && !o.pauses(w) {
-		if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
-			o.await(creation, creationWait)
-			sets, _ = o.assignable(w)
+	for end := t.Clock.Now().Add(vacuumWait); !enough; sets, enough = o.assignable(w) {
+		waits := len(sets) == 0 && t.Clock.Now().Before(end) && o.awaitsVacuums(w) // before the attempt, which may just miss the space
+		if !o.pauses(w) {
+			if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
+				o.await(creation, creationWait)
+				sets, _ = o.assignable(w)
+			}
+		}
+		if len(sets) > 0 || !waits || t.Clock.Wait(t.Ctx, t.Clock.Now().Add(t.Cfg.Pulse/10), nil) == async.Canceled {
+			break
 		}
 	}
 	o.mu.Lock()
@@ -72,6 +80,14 @@ func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) *state.Set {
 	}
 	o.turn, failure.fellBack = o.turn+1, time.Time{}
 	return sets[uint(o.turn)%uint(len(sets))]
+}
+
+func (o *Openings) awaitsVacuums(w plan.SetWish) bool {
+	if !o.sets.c.look().AwaitsVacuums() {
+		return false
+	}
+	_, err := o.place(w, 0)
+	return !errors.Is(err, plan.ErrNoStripes)
 }
 
 func (o *Openings) await(work *async.Flight, most time.Duration) {

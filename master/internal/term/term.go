@@ -29,8 +29,8 @@ type Term struct {
 	census    census
 	// Filling says that the topology lacks some volumes on record.
 	Filling atomic.Bool
-	// A send triggers the pending deletions at once, or the decisions on half-created volumes and orphan replicas.
-	DeletionsDue, SettlingDue chan struct{}
+	// A send triggers the pending deletions at once, the decisions on half-created volumes and orphan replicas, or the choice of vacuums.
+	DeletionsDue, SettlingDue, VacuumsDue chan struct{}
 
 	Started time.Time // by the clock by which servers expire
 	// WarmUpEnd is when the volume servers have all had the time to report.
@@ -57,7 +57,7 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 			Render: render, BoundOnly: true, GarbageShare: n.Cfg.GarbageThreshold, Volumes: view.VolumeCount(),
 		}),
 		Meters:       Meters{wire.WorkRepair: {}, wire.WorkDrain: {}, wire.WorkEncoding: {}, wire.WorkVacuum: {}, wire.WorkBalance: {}},
-		DeletionsDue: make(chan struct{}, 1), SettlingDue: make(chan struct{}, 1),
+		DeletionsDue: make(chan struct{}, 1), SettlingDue: make(chan struct{}, 1), VacuumsDue: make(chan struct{}, 1),
 	}
 	t.Records = &Records{term: t, unsettled: map[blob.VolumeID]struct{}{}, lacking: map[blob.VolumeID]time.Time{}, changing: map[blob.VolumeID]struct{}{}}
 	t.Lease = &Lease{term: t, number: number, began: time.Now(), jobs: async.Jobs{Clock: async.RealTime{}}}

@@ -2,6 +2,7 @@
 package vacuum
 
 import (
+	"weed/internal/blob"
 	"weed/master/internal/redundancy"
 	"weed/master/internal/term"
 )
@@ -17,5 +18,8 @@ func New(t *term.Term, runner *redundancy.Controller) *Controller {
 	return &Controller{term: t, runner: runner}
 }
 
-// Start vacuums at the configured threshold until the term ends.
-func (vc *Controller) Start() { vc.term.Jobs.Start(vc.vacuumByItself) }
+// Start runs the automatic vacuums until the term ends.
+func (vc *Controller) Start() {
+	a := &automatic{Controller: vc, working: map[disk]bool{}, refused: map[blob.VolumeID]refusal{}}
+	vc.term.Jobs.Start(func() { vc.term.EveryPulse(vc.term.VacuumsDue, a.round) })
+}

@@ -2,20 +2,16 @@ package vacuum
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"weed/internal/blob"
 	"weed/master/internal/async"
 	"weed/master/internal/compaction"
 	"weed/master/internal/node"
-	"weed/master/internal/redundancy"
 	"weed/master/internal/term"
-	"weed/master/state"
 	"weed/topology"
 )
 
@@ -36,24 +32,26 @@ func (e *littleGarbageError) Error() string {
 	return fmt.Sprintf("%.3g%% of it is garbage, less than the threshold of %.3g%%", 100*e.share, 100*e.threshold)
 }
 
-// vacuum compacts these volumes among all, and returns when it is done:
-//   - volumes whose share of garbage has reached the threshold
-//   - volumes whose compaction gives a full disk free space again
+// A disk is where the primary of a volume is. Disks work in parallel, each on one volume at a time.
+type disk struct {
+	server string
+	number int
+}
+
+// queue returns the vacuums of each disk, in the order of all. These volumes get one:
+//   - volumes that are due
+//   - urgent volumes
 //   - volumes with copies that missed a compaction, for example because their server was down
 //
-// The disks of the primaries work in parallel, each on one volume at a time. The smallest copies come first, because each frees space for
-// the next. passed is called, concurrently, for each volume that is skipped or fails.
-func (vc *Controller) vacuum(threshold float64, all []compaction.Volume, passed func(compaction.Volume, error)) {
-	urgent := vc.urgent(all)
-	type disk struct {
-		server string
-		number int
-	}
+// passed is called for each other volume.
+func (vc *Controller) queue(all []compaction.Volume, urgent map[blob.VolumeID]bool, notDue func(*compaction.Volume) error,
+	passed func(compaction.Volume, error),
+) map[disk][]compaction.Volume {
 	byDisk := map[disk][]compaction.Volume{}
 	for _, at := range all {
-		switch {
-		case !at.Lags && at.Share() < threshold && !urgent[at.ID]:
-			passed(at, &littleGarbageError{at.Share(), threshold})
+		switch err := notDue(&at); {
+		case !at.Lags && err != nil && !urgent[at.ID]:
+			passed(at, err)
 		case !at.Complete, at.Short && (at.Coded || !vc.runner.IsStarved(at.ID) && !urgent[at.ID]): // a full disk is worse than a long catch-up
 			passed(at, compaction.ErrAway)
 		default:
@@ -61,9 +59,25 @@ func (vc *Controller) vacuum(threshold float64, all []compaction.Volume, passed 
 			byDisk[here] = append(byDisk[here], at)
 		}
 	}
-	disks := slices.Collect(maps.Values(byDisk))
+	return byDisk
+}
+
+// sortBySize puts the smallest copies first, because each frees space for the next.
+func sortBySize(all []compaction.Volume) {
+	slices.SortStableFunc(all, func(a, b compaction.Volume) int { return cmp.Compare(a.CopyBytes, b.CopyBytes) })
+}
+
+// vacuum compacts the volumes that have reached a threshold, and returns when it is done. passed is called, concurrently, for each volume
+// that is skipped or fails.
+func (vc *Controller) vacuum(threshold float64, all []compaction.Volume, passed func(compaction.Volume, error)) {
+	sortBySize(all)
+	disks := slices.Collect(maps.Values(vc.queue(all, vc.urgent(all), func(at *compaction.Volume) error {
+		if at.Share() < threshold {
+			return &littleGarbageError{at.Share(), threshold}
+		}
+		return nil
+	}, passed)))
 	async.Each(vc.term.Clock, len(disks), func(i int) {
-		slices.SortStableFunc(disks[i], func(a, b compaction.Volume) int { return cmp.Compare(a.CopyBytes, b.CopyBytes) })
 		for _, at := range disks[i] {
 			if err := vc.runner.Vacuum(at); err != nil {
 				passed(at, err)
@@ -72,7 +86,7 @@ func (vc *Controller) vacuum(threshold float64, all []compaction.Volume, passed 
 	})
 }
 
-// compaction.Volume returns the volumes of a walk that a vacuum would shrink, or that have lagging copies.
+// garbage returns the volumes of a walk that a vacuum would shrink, or that have lagging copies.
 func (vc *Controller) garbage(over term.Walk) (all []compaction.Volume) {
 	over(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
@@ -87,47 +101,4 @@ func (vc *Controller) garbage(over term.Walk) (all []compaction.Volume) {
 		}
 	})
 	return all
-}
-
-// vacuumByItself vacuums at the configured threshold until the term ends.
-func (vc *Controller) vacuumByItself() {
-	type refusal struct {
-		reason string
-		until  time.Time
-		lags   bool
-	}
-	refused := map[blob.VolumeID]refusal{}
-	vc.term.EveryPulse(nil, func() {
-		if vc.term.Warming() {
-			return
-		}
-		now := vc.term.Now()
-		due := slices.DeleteFunc(vc.garbage(vc.term.Among(vc.term.Tree.Wasteful())), func(at compaction.Volume) bool {
-			r := refused[at.ID]
-			return at.Coded || r.until.After(now) && (!at.Lags || r.lags)
-		})
-		var mu sync.Mutex // guards refusals
-		refusals := map[blob.VolumeID]refusal{}
-		vc.vacuum(vc.term.Cfg.GarbageThreshold, due, func(at compaction.Volume, err error) {
-			reason, retry := err.Error(), VacuumRetry
-			little, noSpace := new(littleGarbageError), new(compaction.NoSpaceError)
-			switch {
-			case errors.As(err, &little), errors.Is(err, redundancy.ErrLater):
-				return // the volume is checked again in the next interval
-			case errors.As(err, &noSpace):
-				reason, retry = noSpace.Place(), followRetry // the figures change all the time
-			case at.Short && errors.Is(err, node.ErrBusy):
-				retry = 0 // the copy may turn out to be starved in the next interval
-			case at.Lags, at.Short, errors.Is(err, compaction.ErrAway), errors.Is(err, node.ErrBusy): // a full disk must not wait long after the copy is back
-				retry = followRetry
-			}
-			mu.Lock()
-			defer mu.Unlock()
-			if refused[at.ID].reason != reason && vc.term.Ctx.Err() == nil {
-				vc.term.Log.Warn("a volume can't be vacuumed", "volume", uint32(at.ID), "server", vc.term.AddressOf(state.ServerID(at.Server)), "err", err)
-			}
-			refusals[at.ID] = refusal{reason, now.Add(retry), at.Lags}
-		})
-		maps.Copy(refused, refusals)
-	})
 }

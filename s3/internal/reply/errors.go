@@ -84,7 +84,7 @@ var kinds = []struct {
 	{fence.ErrFenced, s3err.ServiceUnavailable, fence.Advice},
 	{store.ErrUnavailable, s3err.ServiceUnavailable, "the store of the buckets does not respond: try again"},
 	{store.ErrClosed, s3err.ServiceUnavailable, "the server is shutting down: try again"},
-	{client.ErrSlowDown, s3err.SlowDown, "the disks are nearly full, and erasure coding is freeing space: try again in a moment"},
+	{client.ErrSlowDown, s3err.SlowDown, "the disks are nearly full, and space is being freed: try again in a moment"},
 	{client.ErrNoFreeVolumes, s3err.ServiceUnavailable, "no volume accepts the object: volume servers are down, or their disks or slots are full, or its replication needs more servers (weed shell -c volume.list says more)"},
 	{client.ErrNoSpace, s3err.ServiceUnavailable, "the disks of the volume servers are full"},
 	{client.ErrShardsLost, s3err.ServiceUnavailable, "too few shards of the object can be read: weed shell -c erasure.status shows where they are missing"},
