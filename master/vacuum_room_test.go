@@ -2,8 +2,12 @@ package master
 
 import (
 	"encoding/json"
+	"slices"
+	"sync/atomic"
 	"testing"
 
+	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 	"weed/master/internal/vacuum"
 )
@@ -107,4 +111,37 @@ func TestMoveWithoutRoom(t *testing.T) {
 	b.beat(true)
 	f.post("/vol/move?volumeId=1&from="+a.url+"&to="+b.url).want(t, 409, "not enough space on "+b.url+": a copy needs 100 MB")
 	f.post("/server/drain?server="+a.url).want(t, 409, "not enough space for 1 of the 1 volumes")
+}
+
+func TestDiskFullOfGarbageIsAnErrorOnlyIfVacuumsFail(t *testing.T) {
+	f, refused := start(t, nil), new(atomic.Bool)
+	a := f.volumeServer("dc1", "r1", 7)
+	vacuumable(a, refused)
+	sizeMB := uint64(100)
+	write := func() (kinds []problems.Kind) {
+		for range 4 {
+			sizeMB += 10
+			a.set(sized(1, sizeMB, 50, nil))
+			a.beat(false)
+			f.pulses(1)
+		}
+		var o wire.Overview
+		if err := json.Unmarshal([]byte(f.get(wire.PathOverview).body), &o); err != nil {
+			t.Fatal(err)
+		}
+		for _, p := range problems.Of(&client.ClusterStatus{}, &o, f.clock.Now()) {
+			kinds = append(kinds, p.Kind)
+		}
+		return kinds
+	}
+	a.withDisk(30, 1000)
+	a.set(sized(1, sizeMB, 0, nil))
+	f.complete(1, a)
+	if got := write(); slices.Contains(got, problems.DiskFull) || slices.Contains(got, problems.TooFewDisks) {
+		t.Errorf("while vacuums work: %v", got)
+	}
+	refused.Store(true)
+	if got := write(); !slices.Contains(got, problems.DiskFull) || !slices.Contains(got, problems.TooFewDisks) {
+		t.Errorf("while vacuums fail: %v", got)
+	}
 }

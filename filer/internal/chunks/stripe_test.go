@@ -305,3 +305,16 @@ func TestStripesOfDissolvingSetsAreReadAndDeleted(t *testing.T) {
 		}
 	}
 }
+
+func TestFewStripesAreNoMassDeletion(t *testing.T) {
+	s, _ := newStriped(t, 32*mib)
+	var fids []string
+	for i := range 6 * (massDrops - 1) {
+		fids = append(fids, blob.FileID{Volume: blob.VolumeID(firstColumn + i%6), Key: blob.Key(1 + i/6)}.String())
+	}
+	added := s.cfg.Store.AddDrops(t.Context(), fids)
+	b, err := s.drops.gather(t.Context(), "")
+	if err = errors.Join(added, err); err != nil || countKeys(b.chunks) != massDrops-1 {
+		t.Errorf("%d keys: %v", countKeys(b.chunks), err)
+	}
+}

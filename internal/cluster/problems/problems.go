@@ -89,11 +89,15 @@ func ofSpace(o *wire.Overview) []Problem {
 	for i := range o.Servers {
 		if s := &o.Servers[i]; s.Role == wire.RoleVolume && s.DownSince == 0 {
 			up, slots = up+1, slots+s.FreeSlots
-			if len(s.Disks) == 0 || slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return !d.IsBroken() && !d.IsFull() }) {
+			if len(s.Disks) == 0 || slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return !d.IsBroken() && (!d.IsFull() || d.Freeing) }) {
 				withSpace++
 			}
 		}
 	}
+	// Slots and places come back with the space.
+	freeing := slices.ContainsFunc(o.Servers, func(s wire.ServerOverview) bool {
+		return slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.Freeing })
+	})
 	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
 	switch {
 	case up == 0:
@@ -101,6 +105,7 @@ func ofSpace(o *wire.Overview) []Problem {
 	case withSpace < min(fresh.Copies(), up):
 		return []Problem{New(TooFewDisks, Fields{"needed": amount.Of(fresh.Copies(), "volume server")})}
 	case len(o.Unreached) > 0: // their slots are not counted, and ofUnreached names the cause
+	case freeing && withSpace >= fresh.Copies():
 	case o.Unplaced != "":
 		return []Problem{New(ReplicationUnplaced, Fields{"replication": o.DefaultReplication, "reason": o.Unplaced})}
 	case slots == 0:
