@@ -145,3 +145,24 @@ func TestDiskFullOfGarbageIsAnErrorOnlyIfVacuumsFail(t *testing.T) {
 		t.Errorf("while vacuums fail: %v", got)
 	}
 }
+
+func TestStripesArePacedBehindVacuums(t *testing.T) {
+	s := startStriped(t, 1, 8)
+	s.fill()
+	if a := s.stripes(wire.AssignStripes{Collection: "c"}); a.Set == nil || a.BytesPerSecond != 0 {
+		t.Fatalf("with ample space: %+v", a)
+	}
+	// One disk has less than a full volume of 200 MiB left. Each disk has the space for only one slot.
+	for i, v := range s.disks {
+		d := wire.Disk{Dir: "/d", TotalBytes: 3200 * mb, SpareBytes: uint64(100+1000*i) * mb, CopyBytes: 300 * mb, Slots: 40, Volumes: 1, FreeSlots: 1}
+		v.locked(func() { v.hb.Disks, v.hb.Blocked = []wire.Disk{d}, 38 })
+	}
+	for range 3 {
+		s.disks[0].edit(func(info *wire.VolumeInfo) { info.SizeBytes, info.DeletedByteCount = info.SizeBytes+40*mb, 10*mb })
+		s.pulses(1, s.disks...)
+	}
+	// Six data columns have 100 MiB each, which have to last for a vacuum of 10 seconds.
+	if a := s.stripes(wire.AssignStripes{Collection: "new"}); a.Set == nil || (a.BytesPerSecond+mb/2)/mb != 60 {
+		t.Errorf("with little space: %+v", a)
+	}
+}

@@ -60,7 +60,7 @@ func (d *dropper) gather(ctx context.Context, after string) (backlog, error) {
 // countKeys counts the fragments of a stripe once, because they are on different disks.
 func countKeys(list []doomed) (n int) {
 	for i := range list {
-		if i == 0 || list[i].id.Key != list[i-1].id.Key {
+		if i == 0 || list[i].id.Key != list[i-1].id.Key || list[i].id.Volume == list[i-1].id.Volume {
 			n++
 		}
 	}
