@@ -91,8 +91,7 @@ func (e *exporting) run(cmd *cobra.Command, locked *offline.Volume) (err error) 
 	}
 	defer func() { err = errors.Join(err, v.Close()) }()
 	if v.ColumnState() != nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "warning: the blobs of volume %d are pieces or parity of large S3 objects, and no whole files. "+
-			"Read the objects through S3, or save them with weed backup -all\n", v.ID())
+		export.WarnOfFragments(cmd.ErrOrStderr(), v.ID())
 	}
 	if e.output == "" {
 		list, err := export.NewList(cmd.OutOrStdout())

@@ -42,6 +42,9 @@ func survivorOf(found raftstore.Remains, machine *state.Machine) Survivor {
 			}
 		}
 	}
+	for set := range view.Sets() {
+		s.Volumes += len(set.Columns)
+	}
 	for server := range view.Servers() {
 		if address := machine.Places().AddressOf(server.ID); address != state.Nowhere {
 			s.ServerAddresses = append(s.ServerAddresses, address)

@@ -157,6 +157,12 @@ func (c *volumeExport) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
+	if isColumn(&volumes[0]) {
+		if len(volumes[0].Copies) == 0 {
+			return fmt.Errorf("volume %d: %s", c.id, volumes[0].Reason)
+		}
+		export.WarnOfFragments(e.Err, blob.VolumeID(c.id))
+	}
 	server := volumes[0].Primary
 	if server == "" {
 		server = volumes[0].Copies[0].Server

@@ -58,7 +58,7 @@ var floors = []floor{
 	{packages: "internal/ops/follow", may: []string{"internal/cluster/live", "internal/security/trust", "internal/wire"}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/ops/backup/target", may: []string{"internal/security/keyfile"}},
-	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/cluster/trustedtime", "internal/meta/kv", "internal/meta/kv/raw", "internal/text/plaintext", "internal/wire"}},
+	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/cluster/trustedtime", "internal/erasure", "internal/meta/kv", "internal/meta/kv/raw", "internal/text/plaintext", "internal/wire"}},
 	{packages: "internal/ops/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
 	{packages: "internal/ops/importer", may: []string{"client", "filer/objects", "filer/store", "s3/...", "internal/..."}, tests: []string{"filer/..."}},
 	{packages: "internal/ops/remote", may: []string{"client", "internal/..."}},

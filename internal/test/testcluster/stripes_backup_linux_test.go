@@ -3,14 +3,17 @@
 package testcluster_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"weed/client"
+	"weed/internal/task/pause"
 	"weed/internal/test/testcluster"
 )
 
@@ -18,6 +21,12 @@ import (
 func (s *stripedStore) wantTool(at testcluster.Place, code int, text string, words ...string) {
 	s.t.Helper()
 	run := testcluster.StartAt(s.t, at, append(words, "-secretFile="+s.secret)...)
+	// On a busy machine, a restore that encodes volumes takes longer than the usual patience.
+	ctx, cancel := context.WithTimeout(s.t.Context(), 2*testcluster.Patience)
+	defer cancel()
+	for waits := true; waits; {
+		waits = !ended(&testcluster.Server{Process: run}) && pause.For(ctx, 50*time.Millisecond)
+	}
 	if got := run.Wait(); got != code || !strings.Contains(run.Log(), text) {
 		s.t.Fatalf("weed %s: exit code %d, want %d and %q:\n%s", words, got, code, text, run.Log())
 	}

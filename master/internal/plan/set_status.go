@@ -40,6 +40,11 @@ func (d *setDecision) explain() {
 		d.Trouble.Kind, d.Trouble.Reason = wire.TroubleStripesLost, fmt.Sprintf("large objects can't be read without their pieces on %s: bring back "+
 			"those disks or servers", where)
 	}
+	// Masters that have lost their records have also forgotten which sets were deleted. Only the rows know whether these columns are needed.
+	if d.Margin < 0 && len(d.Trouble.Servers) == 0 {
+		d.Trouble.Reason = "the masters have found too few pieces of some large objects, and have no record of the others. Unless a disk is missing or " +
+			"a restore is running, the pieces may be left over from deleted objects: if weed check names no object, weed disk giveup deletes them"
+	}
 }
 
 // countSet adds a set to the account. Columns do not follow the balance, so only their garbage and their repair change the free space.

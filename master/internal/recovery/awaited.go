@@ -13,6 +13,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/remains"
+	"weed/internal/erasure"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
@@ -109,7 +110,25 @@ func (rc *Controller) Remember(hb *wire.Heartbeat) error {
 	} else if err != nil {
 		return err
 	}
+	if err := rc.skipParity(hb); err != nil {
+		return err
+	}
 	return rc.keys.Raise(blob.Key(hb.Memory.LastKey))
+}
+
+// skipParity leaves out the ids that follow a server's volumes. The last of them may come from a dissolved set. No server reports the
+// parity of that set, but rows still name it.
+func (rc *Controller) skipParity(hb *wire.Heartbeat) error {
+	ids := slices.Clone(hb.Unserved)
+	for i := range hb.Volumes {
+		ids = append(ids, hb.Volumes[i].ID)
+	}
+	ids = slices.DeleteFunc(ids, func(id uint32) bool { return blob.VolumeID(id) > state.MaxAdopted-erasure.MaxShards })
+	if len(ids) == 0 || blob.VolumeID(slices.Max(ids)+erasure.MaxShards) <= rc.term.Machine.LastVolumeID() {
+		return nil
+	}
+	_, err := node.Propose(rc.term.Ctx, rc.term.Store, state.RaiseVolumeID(blob.VolumeID(slices.Max(ids)+erasure.MaxShards)))
+	return err
 }
 
 // ExpectServers starts to wait for the named servers that have no record.
