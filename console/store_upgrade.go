@@ -7,6 +7,7 @@ import (
 
 	"weed/client/filer"
 	"weed/internal/cluster/problems"
+	"weed/internal/meta/format"
 	"weed/internal/wire"
 )
 
@@ -29,8 +30,12 @@ func (v *visit) offerUpgrades() {
 		if err != nil || now.Format >= now.Latest || wire.RefusalOf(now.ObstacleKind, now.Obstacle) == wire.RefusedFrozen {
 			continue
 		}
+		features := "Stripes, which speed up large objects in a store with erasure coding,"
+		if format.Number(now.Format) < format.Fields {
+			features = "Websites, mirrors, stripes and keys with a policy"
+		}
 		f := finding{Level: warning, What: "The metadata store (" + s.Location + ") has the format of an older release.",
-			Then: "Websites, mirrors and keys with a policy need the latest format. Upgrade the store under Actions below, when you no longer want to go back."}
+			Then: features + " need the latest format. Upgrade the store under Actions below, when you no longer want to go back."}
 		if now.Obstacle != "" {
 			f.Then = "It can't be upgraded yet. " + problems.Sentence(now.Obstacle)
 		} else {

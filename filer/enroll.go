@@ -198,6 +198,7 @@ func (r *storeReporter) look(ctx context.Context) error {
 		r.noteDegraded(r.can.Degradable.Degraded())
 	}
 	stripes := r.lookAtStripes(ctx)
+	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty
 	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil { // otherwise the last count stays
 		r.report.LostFiles, r.report.Stripes = lost, stripes
 	}

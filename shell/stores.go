@@ -31,9 +31,9 @@ var storeCommands = []Spec{
 	},
 	{
 		Name: "store.upgrade", Short: "Raise the format of the metadata store, once all servers are upgraded.",
-		Long: "A store from 0.4.0 or earlier needs this for websites, mirrors, imports and keys with a policy. A new store has the latest format.\n" +
-			"Release 0.3.0 can no longer use the store afterwards, and there is no way back. The command changes nothing while a server\n" +
-			"of that release uses the store.",
+		Long: "A store from 0.6.0 or earlier needs this for stripes. A store from 0.4.0 or earlier also needs it for websites, mirrors, imports\n" +
+			"and keys with a policy. A new store has the latest format. Releases up to 0.6.0 can no longer use the store afterwards, and there\n" +
+			"is no way back. The command changes nothing while a server of such a release uses the store.",
 		Example: "store.upgrade -yes", New: func() Command { return new(storeUpgrade) },
 	},
 }
@@ -127,7 +127,7 @@ func (c *storeUpgrade) Run(ctx context.Context, e *Env) error {
 	}
 	if err == nil && now.Format < now.Latest {
 		older := format.Number(now.Latest).LocksOut()
-		if err = c.obtain(ctx, e, "This raises the format of the metadata store. Release "+older+" can't use the store afterwards, and there is no way back"); err == nil {
+		if err = c.obtain(ctx, e, "This raises the format of the metadata store. Releases up to "+older+" can't use the store afterwards, and there is no way back"); err == nil {
 			now, err = e.Filer.UpgradeStore(ctx)
 		}
 	}

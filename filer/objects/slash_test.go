@@ -28,7 +28,7 @@ func (s *mixedStore) Outdated(_ context.Context, to format.Number) ([]string, er
 
 func TestSlashSettingWaitsForAllServers(t *testing.T) {
 	ctx, s := t.Context(), &mixedStore{memory.New(store.Options{}), format.Fields}
-	if err := format.Raise(ctx, s, s); err != nil {
+	if err := format.RaiseTo(ctx, s, s, format.Fields); err != nil {
 		t.Fatal(err)
 	}
 	b, err := objects.Open(s, noBlobs{}, time.Now)

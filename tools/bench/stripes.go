@@ -10,7 +10,6 @@ import (
 	"syscall"
 	"time"
 
-	"weed/internal/meta/format"
 	"weed/s3/checksum"
 )
 
@@ -39,9 +38,6 @@ func (j stripeJob) bytes() float64 { return float64(j.count * j.size) }
 
 // spinningStripes compares stripes of 6+2 and MinIO with two parity shards, on eight modelled disks.
 func (b isolatedBench) spinningStripes() error {
-	if err := os.Setenv(format.StripesVariable, "1"); err != nil {
-		return err
-	}
 	phases := map[string][]phase{}
 	err := b.eachSurvivor([]string{"-survive=2"}, func(s survivor) error {
 		return s.run(surviveDisks, func() (err error) {
@@ -157,9 +153,6 @@ func countFragments(statusURL string) (n uint64, err error) {
 
 // flashStripes compares stripes and MinIO on the machine's own disk: eight directories with 6+2, and three machines with 2+1.
 func (b isolatedBench) flashStripes() error {
-	if err := os.Setenv(format.StripesVariable, "1"); err != nil {
-		return err
-	}
 	for _, start := range []func() ([]*fleet, error){b.threeWithStripes, b.eightWithStripes} {
 		fleets, err := start()
 		if err != nil {

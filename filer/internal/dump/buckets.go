@@ -77,7 +77,7 @@ func (l *loader) adoptFormat(ctx context.Context, saved format.Number) error {
 	if l.adopting == nil || saved <= format.First {
 		return nil
 	}
-	err := format.RaiseTo(ctx, l.dumper.Buckets.Store, l.adopting, min(saved, format.Latest()))
+	err := format.RaiseTo(ctx, l.dumper.Buckets.Store, l.adopting, min(saved, format.Latest))
 	if err == nil || errors.Is(err, format.ErrInUse) { // beside an older server, too, only those rows are refused
 		l.adopting = nil
 		return nil

@@ -47,7 +47,7 @@ func Begin(ctx context.Context, s store.Store, c Census) error {
 		return err
 	}
 	err := Raise(ctx, s, c)
-	if errors.Is(err, ErrInUse) && Latest() > Fields {
+	if errors.Is(err, ErrInUse) {
 		err = RaiseTo(ctx, s, c, Fields)
 	}
 	if !errors.Is(err, store.ErrConflict) { // after a conflict, another server has raised the format

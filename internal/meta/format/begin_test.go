@@ -26,10 +26,10 @@ func TestBegin(t *testing.T) {
 		want   format.Number
 		err    error
 	}{
-		"new":                      {unused, census{}, format.Latest(), nil},
+		"new":                      {unused, census{}, format.Latest, nil},
 		"frozen":                   {unused, nil, format.First, nil},
 		"beside an older server":   {unused, census{"old"}, format.First, format.ErrInUse},
-		"after a crash in a start": {func(s store.Store) error { return format.Begin(ctx, s, census{}) }, census{}, format.Latest(), nil},
+		"after a crash in a start": {func(s store.Store) error { return format.Begin(ctx, s, census{}) }, census{}, format.Latest, nil},
 		"empty, but used before": {func(s store.Store) error {
 			_, err := s.SetSetting(ctx, raw.SettingID, 0, []byte("id"))
 			return err
@@ -61,16 +61,12 @@ func (o oldest) Outdated(_ context.Context, to format.Number) ([]string, error) 
 	return nil, nil
 }
 
-func TestStripesNeedTheVariableAndAllServers(t *testing.T) {
-	for _, c := range []struct {
-		variable    string
-		known, want format.Number
-	}{{"", format.Known, format.Fields}, {"1", format.Known, format.Stripes}, {"1", format.KnowsSlash, format.Fields}} {
-		t.Setenv(format.StripesVariable, c.variable)
+func TestStripesNeedAllServers(t *testing.T) {
+	for known, want := range map[format.Number]format.Number{format.Known: format.Stripes, format.KnowsSlash: format.Fields} {
 		s := kvstore.New(memkv.New(), storetest.Options())
-		err := format.Begin(t.Context(), s, oldest(c.known))
-		if got, _, _ := format.Read(t.Context(), s); got != c.want || err != nil {
-			t.Errorf("%+v: format %d, %v", c, got, err)
+		err := format.Begin(t.Context(), s, oldest(known))
+		if got, _, _ := format.Read(t.Context(), s); got != want || err != nil {
+			t.Errorf("beside a server that knows %d: format %d, %v", known, got, err)
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"strconv"
 	"strings"
 
@@ -28,18 +27,9 @@ const (
 	Fields Number = 2
 	// Stripes allows contents that are stored as stripes. The number 3 is KnowsSlash.
 	Stripes Number = kv.StripesFormat
+	// Latest is the format to which this release raises a store.
+	Latest = Stripes
 )
-
-// StripesVariable names the environment variable with which tests and the benchmark let a server raise a store to Stripes. Its value is 1.
-const StripesVariable = "WEED_TEST_STRIPES"
-
-// Latest returns the format to which this server raises a store. That is not Stripes by default, because such a store has no backups yet.
-func Latest() Number {
-	if os.Getenv(StripesVariable) == "1" {
-		return Stripes
-	}
-	return Fields
-}
 
 // LocksOut returns the last release that can't use a store of a format after the first.
 func (n Number) LocksOut() string {
@@ -65,7 +55,8 @@ var (
 	// ErrOld says that something can't be stored before the format is raised.
 	ErrOld = errors.New("the metadata store still has the format of weed 0.3.0: upgrade all servers, and run store.upgrade in weed shell")
 	// ErrNoStripes says that a saved row names stripes, and the store's format has none.
-	ErrNoStripes = errors.New("the saved object is stored as stripes, and the format of this metadata store has none: load it into a store of format 4")
+	ErrNoStripes = errors.New("the saved object is stored as stripes, and the format of this metadata store has none: " +
+		"upgrade all servers, and run store.upgrade in weed shell")
 	// ErrFrozen says that a kind of store has only the first format.
 	ErrFrozen = errors.New("this kind of metadata store keeps the format of weed 0.3.0, and gets no new fields: " +
 		"weed filer.migrate moves it to the embedded store or to PostgreSQL")
@@ -105,7 +96,7 @@ func Check(ctx context.Context, c Census, to Number) error {
 }
 
 // Raise gives a store the latest format. An older server that starts after the check is locked out like any later one. Errors: those of Check.
-func Raise(ctx context.Context, s store.Store, c Census) error { return RaiseTo(ctx, s, c, Latest()) }
+func Raise(ctx context.Context, s store.Store, c Census) error { return RaiseTo(ctx, s, c, Latest) }
 
 // RaiseTo is Raise for any format. It lowers none.
 func RaiseTo(ctx context.Context, s store.Store, c Census, to Number) error {

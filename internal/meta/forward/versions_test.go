@@ -179,7 +179,7 @@ func (noMembers) Outdated(context.Context, format.Number) ([]string, error) { re
 func TestOldClientBlocksTheUpgradeAndIsLockedOutAfterIt(t *testing.T) {
 	g := newGroup(t)
 	current := g.client(t)
-	if err := format.Check(t.Context(), current, format.Latest()); err != nil || current.current.Load().link.version() != latestVersion {
+	if err := format.Check(t.Context(), current, format.Latest); err != nil || current.current.Load().link.version() != latestVersion {
 		t.Fatalf("among equals: %v", err)
 	}
 	g[0].old.Store(true)
@@ -187,7 +187,7 @@ func TestOldClientBlocksTheUpgradeAndIsLockedOutAfterIt(t *testing.T) {
 	if err := old.Ping(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); format.Check(t.Context(), current, format.Latest()) == nil && time.Now().Before(end); {
+	for end := time.Now().Add(time.Minute); format.Check(t.Context(), current, format.Latest) == nil && time.Now().Before(end); {
 		runtime.Gosched() // the member has not heard the client's status yet
 	}
 	if err := format.Raise(t.Context(), current, current); !errors.Is(err, format.ErrInUse) || !strings.Contains(err.Error(), "a filer or gateway") {

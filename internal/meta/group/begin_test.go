@@ -95,7 +95,7 @@ func TestNewGroupServesOnlyInTheLatestFormat(t *testing.T) {
 	for _, m := range members {
 		m.start()
 	}
-	if got := firstFormat(t, members[0]); got != format.Latest() {
+	if got := firstFormat(t, members[0]); got != format.Latest {
 		t.Errorf("format %d", got)
 	}
 }
@@ -125,7 +125,7 @@ func TestGroupIsNewIfItsMembersSetTheirStoresAside(t *testing.T) {
 		}
 		m.start()
 	}
-	if got := firstFormat(t, members[0]); got != format.Latest() {
+	if got := firstFormat(t, members[0]); got != format.Latest {
 		t.Errorf("format %d", got)
 	}
 }

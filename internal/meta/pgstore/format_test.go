@@ -27,13 +27,12 @@ func TestFormatIsRaisedOnlyWithoutOlderProcesses(t *testing.T) {
 		t.Errorf("beside an older process: %v, version %d", err, version())
 	}
 	server.Query("postgres", "UPDATE weed_processes SET seen = now() - interval '11 seconds' WHERE id = 7")
-	must(t, format.Raise(t.Context(), s, s))
-	if now, _, err := format.Read(t.Context(), open(t, server.URL("postgres"), storetest.Options())); err != nil || now != format.Latest() || version() != 2 {
+	must(t, format.RaiseTo(t.Context(), s, s, format.Fields))
+	if now, _, err := format.Read(t.Context(), open(t, server.URL("postgres"), storetest.Options())); err != nil || now != format.Fields || version() != 2 {
 		t.Errorf("afterwards: format %d, %v, version %d", now, err, version())
 	}
 
-	_, was, _ := format.Read(t.Context(), s)
-	if _, err := s.SetSetting(t.Context(), format.Setting, was, []byte("4")); err != nil || version() != 3 {
+	if err := format.Raise(t.Context(), s, s); err != nil || version() != 3 {
 		t.Errorf("with stripes: %v, version %d", err, version())
 	}
 

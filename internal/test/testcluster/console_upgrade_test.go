@@ -18,7 +18,7 @@ func UpgradeInConsole(t *testing.T, m *Server, key, password string) {
 	job := admin.post(target, "do=upgradeStore").Header.Get("Location")
 	waitShown(t, m, job, "there is no way back", admin.cookie)
 	admin.post(job, "answer=yes")
-	waitShown(t, m, job, "has format 2", admin.cookie)
+	waitShown(t, m, job, "has format 4", admin.cookie)
 	if page := waitShown(t, m, "/ui/servers", "Servers", admin.cookie); strings.Contains(page, offer) || strings.Contains(page, "older release") {
 		t.Errorf("the offer stays:\n%s", page)
 	}

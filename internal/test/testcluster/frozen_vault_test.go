@@ -138,7 +138,7 @@ func (s *frozenStore) checkUpgrade(c *machines, raises bool) {
 		s.Error("a new field was written before store.upgrade")
 	}
 	if raises {
-		c.awaitShell(c.all[0], "store.upgrade -yes", "has format 2")
+		c.awaitShell(c.all[0], "store.upgrade -yes", "has format 4")
 	} else if printed, code := c.shell(c.all[0], "store.upgrade -yes"); code == 0 || !strings.Contains(printed, "gets no new fields") {
 		s.Errorf("exit code %d: %s", code, printed)
 	} else if printed, code := c.shell(c.all[0], "site.key -all b"); code == 0 || !strings.Contains(printed, "can't have homes and mirrors: this kind of metadata store") {

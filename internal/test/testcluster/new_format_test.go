@@ -131,7 +131,7 @@ func TestSuccessorOfALostStoreGetsTheSavedFormat(t *testing.T) {
 	m.awaitLog(t, "takes the place of another store")
 	c.wantFormat(m, 1)
 	c.awaitShell(m, "fs.meta.load -yes "+saved, "loaded")
-	c.wantFormat(m, 2)
+	c.wantFormat(m, 4)
 	wantAnswer(t, s3Do(m.s3, http.MethodGet, "/blog?website", ""), http.StatusOK, "")
 }
 
@@ -142,5 +142,5 @@ func TestConsoleOffersTheUpgradeOfAnOlderStore(t *testing.T) {
 	c.alone(m, "-secretFile="+c.secret)
 	key, password, _ := strings.Cut(strings.TrimSpace(s.file("keys/first")), ":")
 	testcluster.UpgradeInConsole(t, &testcluster.Server{Process: m.Process, Addr: m.at.Addr}, key, password)
-	c.wantFormat(m, 2)
+	c.wantFormat(m, 4)
 }

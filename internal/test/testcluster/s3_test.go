@@ -13,7 +13,6 @@ import (
 
 	"weed/client"
 	"weed/internal/erasure/stripe"
-	"weed/internal/meta/format"
 )
 
 // startS3 starts a server with a gateway that takes the key TESTER, and returns the gateway's address.
@@ -42,9 +41,6 @@ func testerConfig(t *testing.T) string {
 	return ids
 }
 
-// WithStripes is the Place.Wrap of a server whose new store writes stripes.
-var WithStripes = []string{"env", format.StripesVariable + "=1"}
-
 // startStripedS3 is startS3 for a store with stripes of 2+1. The test fails unless its clients have written stripes.
 func startStripedS3(t *testing.T, flags ...string) string {
 	t.Helper()
@@ -55,7 +51,7 @@ func startStripedS3(t *testing.T, flags ...string) string {
 	}
 	c.WaitWritable()
 	_, port, _ := net.SplitHostPort(addr)
-	c.StartFilerAt(Place{Addr: FreeAddr(t), Wrap: WithStripes}, append(flags, "-s3", "-s3.port="+port, "-s3.config="+testerConfig(t))...)
+	c.StartFiler(append(flags, "-s3", "-s3.port="+port, "-s3.config="+testerConfig(t))...)
 	WaitFor(t, "the gateway listens", func() error {
 		conn, err := dial(t.Context(), "tcp", addr)
 		if err != nil {

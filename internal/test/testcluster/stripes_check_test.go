@@ -48,21 +48,8 @@ func startCheckedStore(t *testing.T) *checkedStore {
 		s.servers = append(s.servers, c.StartVolume(secret, "-max=40"))
 	}
 	flags, dir := []string{secret, "-s3", "-s3.port=" + portIn(s.m.s3), "-s3.config=" + s.identities}, t.TempDir()
-
-	// A store that is in use gets stripes only from store.upgrade, and only at a server with the variable.
-	for _, wrap := range [][]string{nil, testcluster.WithStripes} {
-		if s.filer != nil {
-			s.filer.Term()
-		}
-		s.filer = c.StartFilerAt(testcluster.Place{Addr: s.m.filerAt, Wrap: wrap}, append(flags, "-dir="+dir)...)
-		s.filer.Dir = dir
-		s.await(http.MethodPut, "", "")
-		s.await(http.MethodPut, "/first", noiseFor("first", stripeBytes))
-		if isStriped(s.rows()["first"]) {
-			t.Fatalf("with %q, a store of format 2 has a stripe", wrap)
-		}
-		s.awaitShell(s.m, "store.upgrade -yes")
-	}
+	s.filer = c.StartFilerAt(testcluster.Place{Addr: s.m.filerAt}, append(flags, "-dir="+dir)...)
+	s.filer.Dir = dir
 	s.open()
 	return s
 }

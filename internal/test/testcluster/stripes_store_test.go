@@ -42,7 +42,7 @@ const stripeBytes = 900_001
 func newStripedStore(t *testing.T, machines int, round uint64) *stripedStore {
 	s := &stripedStore{diskMachines: newDiskMachines(t, machines), random: rand.New(rand.NewPCG(seeded.Seed(), round))}
 	for _, m := range s.all {
-		m.at.Wrap, m.volume = testcluster.WithStripes, fmt.Sprint("127.0.0.1:", freeport.Ports(t, 10))
+		m.volume = fmt.Sprint("127.0.0.1:", freeport.Ports(t, 10))
 	}
 	s.m = s.all[s.random.IntN(machines)]
 	return s

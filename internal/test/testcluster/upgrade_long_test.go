@@ -15,11 +15,11 @@ const release030 = "0.3.0"
 
 func TestUpgradeFromRelease050(t *testing.T) { upgradeFrom(t, "0.5.0", 2) }
 
-func TestRelease050OpensANewStore(t *testing.T) { opensANewStore(t, "0.5.0") }
+func TestRelease050RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.5.0") }
 
 func TestUpgradeFromRelease040(t *testing.T) { upgradeFrom(t, "0.4.0", 1) }
 
-func TestRelease040OpensANewStore(t *testing.T) { opensANewStore(t, "0.4.0") }
+func TestRelease040RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.4.0") }
 
 // TestRelease030OpensWhatWasRestoredIntoANewStore goes back after a restore of its own backup.
 func TestRelease030OpensWhatWasRestoredIntoANewStore(t *testing.T) {
@@ -57,7 +57,7 @@ func TestUpgradeFromRelease030(t *testing.T) {
 		}
 	})
 	load.restart(last, nil)
-	c.awaitShell(first, "store.upgrade -yes", "has format 2")
+	c.awaitShell(first, "store.upgrade -yes", "has format 4")
 	load.awaitProgress()
 	load.finish()
 	t.Logf("%d versions were acknowledged", len(load.acked))
@@ -69,7 +69,7 @@ func TestUpgradeFromRelease030(t *testing.T) {
 	last.Term()
 	last.at.Wrap = old
 	c.join(last)
-	c.refused(last, "its format is 6")
+	c.refused(last, "its format is 7")
 	c.wipe(last)
 	c.join(last)
 	last.awaitLog(t, "store.upgrade has raised the format")
@@ -80,7 +80,7 @@ func TestUpgradeFromRelease030(t *testing.T) {
 	wantVersions(t, restored.s3, saved)
 
 	t.Log("a backup of a raised store keeps the fields, and locks 0.3.0 out")
-	twin.awaitShell(restored, "store.upgrade -yes", "has format 2")
+	twin.awaitShell(restored, "store.upgrade -yes", "has format 4")
 	testcluster.WaitFor(t, "an object is stored", func() error {
 		return s3Do(restored.s3, http.MethodPut, "/vault/raised", "1", withNewFields...).Want(http.StatusOK)
 	})
@@ -90,7 +90,7 @@ func TestUpgradeFromRelease030(t *testing.T) {
 	restored.Term()
 	restored.at.Wrap = old
 	twin.alone(restored, "-secretFile="+c.secret)
-	twin.refused(restored, "its format is 6")
+	twin.refused(restored, "its format is 7")
 }
 
 // TestPostgresBesideRelease030 raises a store while a gateway of 0.3.0 hangs, and so is not seen.
@@ -117,9 +117,9 @@ func TestPostgresBesideRelease030(t *testing.T) {
 	c.wantRefusedUpgrade(current, "of an older release have used this database")
 
 	gateway.Pause()
-	c.awaitShell(current, "store.upgrade -yes", "has format 2")
+	c.awaitShell(current, "store.upgrade -yes", "has format 4")
 	gateway.Resume()
 	wantAnswer(t, s3Do(gateway.s3, http.MethodPut, "/vault/k", "2"), http.StatusServiceUnavailable, "")
-	gateway.awaitLog(t, "the tables have version 2")
+	gateway.awaitLog(t, "the tables have version 3")
 	wantVersions(t, current.s3, []ackedVersion{{target: "/vault/k", content: "1"}})
 }

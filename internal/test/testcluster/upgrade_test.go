@@ -144,7 +144,7 @@ func (c *machines) wantRefusedUpgrade(m *machine, why string) {
 	testcluster.WaitFor(c.t, "store.upgrade is refused", func() error {
 		printed, code := c.shell(m, "store.upgrade -yes")
 		if code == 0 {
-			c.t.Fatalf("store.upgrade has worked beside 0.3.0: %s", printed)
+			c.t.Fatalf("store.upgrade has worked beside an older release: %s", printed)
 		}
 		if !strings.Contains(printed, why) {
 			return errors.New(printed)
@@ -220,7 +220,7 @@ func (r *rollingUpgrade) mix(after func()) {
 
 func TestUpgradeFromLastRelease(t *testing.T) { upgradeFrom(t, releases.Last, 2) }
 
-// upgradeFrom follows docs/reference/upgrade.md with three machines under load, and goes back with a raised store.
+// upgradeFrom follows docs/reference/upgrade.md with three machines under load, until the release is locked out.
 // The release creates its stores with the given format.
 func upgradeFrom(t *testing.T, release string, format uint32) {
 	t.Parallel()
@@ -228,24 +228,29 @@ func upgradeFrom(t *testing.T, release string, format uint32) {
 	c, first, last := r.c, r.c.all[0], r.c.all[2]
 	saved, backup := r.versions(), c.backUp(first)
 	r.mix(func() { c.wantFormat(first, format) })
+	c.wantRefusedUpgrade(first, "runs an older release")
 	r.restart(last, nil)
 	c.wantFormat(last, format)
-	c.awaitShell(first, "store.upgrade -yes", "has format 2")
-	r.restart(last, r.old)
+	c.awaitShell(first, "store.upgrade -yes", "has format 4")
+	r.awaitProgress()
 	r.finish()
 	wantVersions(t, last.s3, r.acked)
 	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
 	wantNewFields(t, last.s3)
+	last.Term()
+	last.at.Wrap = r.old
+	c.join(last)
+	c.refused(last, "its format is 7")
 
 	twin, restored := c.restoreAlone(backup)
 	wantVersions(t, restored.s3, saved)
 	twin.wantFormat(restored, format)
 }
 
-func TestLastReleaseOpensANewStore(t *testing.T) { opensANewStore(t, releases.Last) }
+func TestLastReleaseRefusesANewStore(t *testing.T) { refusesANewStore(t, releases.Last) }
 
-// opensANewStore goes back from a store that this tree has created.
-func opensANewStore(t *testing.T, release string) {
+// refusesANewStore starts a release on a store that this tree has created. The attempt must do no harm.
+func refusesANewStore(t *testing.T, release string) {
 	t.Parallel()
 	old, c := released(t, release), freeMachines(t, 1)
 	m, flags := c.all[0], []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
@@ -254,6 +259,9 @@ func opensANewStore(t *testing.T, release string) {
 	c.putObjects(m.s3, "/photos")
 	m.Term()
 	m.at.Wrap = old
+	c.alone(m, flags...)
+	c.refused(m, "its format is 7")
+	m.at.Wrap = nil
 	c.alone(m, flags...)
 	c.wantObjects(m.s3, "/photos")
 	wantAnswer(t, s3Do(m.s3, http.MethodGet, "/blog?website", ""), http.StatusOK, "")
