@@ -52,8 +52,15 @@ func (l *life) passGeneration(number int) {
 			l.insist(filePort, i, http.MethodDelete, "/churn"+name, nil)
 			continue
 		}
-		l.insist(objectPort, i, http.MethodPost, upload, fmt.Appendf(nil,
-			"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>%s</ETag></Part></CompleteMultipartUpload>", part.Header.Get("ETag")))
+		l.insist(objectPort, i, http.MethodPost, upload, completionOf(part))
+	}
+	if l.writesStripes { // as copies, these objects would fill their volumes
+		name, body := fmt.Sprintf("/%d/striped", number), newBody(l.random, stripeBytes)
+		l.insist(objectPort, number, http.MethodPut, []string{"/churn", "/churn-versions"}[number%2]+name, body)
+		begun := l.insist(objectPort, number, http.MethodPost, "/churn"+name+"?uploads", nil)
+		upload := "/churn" + name + "?uploadId=" + string(uploadID.FindSubmatch(begun.Body)[1])
+		l.insist(objectPort, number, http.MethodPut, upload+"&partNumber=1", body)
+		l.insist(objectPort, number, http.MethodDelete, upload, nil)
 	}
 	l.insist(filePort, 0, http.MethodDelete, fmt.Sprintf("/churn/%d?recursive=true", number), nil)
 	for _, bucket := range churnBuckets {

@@ -28,6 +28,7 @@ type volume struct {
 	ID         int
 	Collection string
 	Copies     []volumeCopy
+	Column     wire.Column
 	Erasure    struct {
 		State, Waits string
 		Shards       []struct{ State string }
@@ -124,7 +125,8 @@ func printRows(ctx context.Context, masters []string) error {
 
 var volumeFile = regexp.MustCompile(`^(?:.+_)?(\d+)\.(?:.+\.)?(dat|shard)$`)
 
-// countFiles counts volumes and files. It returns an error unless the disks have exactly the copies and shards that the masters list.
+// countFiles counts volumes and files. It returns an error unless the disks have exactly the copies and shards that the masters list,
+// and each column of a set once.
 func (l *life) countFiles(c census) error {
 	volumes, err := l.home.volumes()
 	listed, found := census{}, census{}
@@ -138,10 +140,19 @@ func (l *life) countFiles(c census) error {
 			}
 		}
 	}
+	for _, v := range volumes {
+		for position := range uint32(v.Column.Data + v.Column.Parity) {
+			listed[fmt.Sprint(v.Column.First+position, ".column")] = 1
+		}
+	}
 	l.walk(func(_ *disk, path string, _ int64) {
 		name := filepath.Base(path)
 		if parts := volumeFile.FindStringSubmatch(name); parts != nil {
 			found[parts[1]+"."+parts[2]]++
+			if isColumn(path) {
+				found[parts[1]+".column"]++
+				c["columns"]++
+			}
 		} else if !comesLate(path) {
 			c["files named "+name]++
 		}

@@ -63,7 +63,11 @@ func (l *life) writeRound() error {
 		}
 		c.ledger.add(blobPort, path, contentOf(body))
 	}
-	return nil
+	// A set with a column on the faulty disk takes no stripe, so this object needs another set, or copies.
+	it, body := c.ledger.add(objectPort, fmt.Sprintf("/objects/served-%x.", l.random.Uint64()), content{}), newBody(l.random, stripeBytes)
+	return errorOf(c.ledger.write(it, contentOf(body), func() testcluster.Answer {
+		return c.storeOf(objectPort).send(objectPort, l.home.turns()[0], http.MethodPut, it.path, body)
+	}))
 }
 
 // settle comes after all faults have ended. The store has to become whole, and to keep all its promises.

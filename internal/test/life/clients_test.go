@@ -197,12 +197,14 @@ func (c *client) anyItem() *item {
 	return c.own[c.random.IntN(len(c.own))]
 }
 
-// body is small enough for the metadata, or one chunk, or several chunks.
+// body is small enough for the metadata, or one chunk, or several chunks. An object of the two largest kinds may be a stripe.
 func (c *client) body() []byte {
 	switch n := c.random.IntN(40); {
 	case n == 0:
 		return newBody(c.random, 1<<20+c.random.IntN(1<<19))
-	case n < 10:
+	case n < 4:
+		return newBody(c.random, stripeBytes+c.random.IntN(1000))
+	case n < 13:
 		return newBody(c.random, 1+c.random.IntN(4096))
 	}
 	return newBody(c.random, 5000+c.random.IntN(60_000))
@@ -279,9 +281,12 @@ func (c *client) putVersion(path string, headers ...string) {
 
 const bypassLock = "x-amz-bypass-governance-retention: true"
 
+func lockHeaders() []string {
+	return []string{"x-amz-object-lock-mode: GOVERNANCE", "x-amz-object-lock-retain-until-date: " + time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339)}
+}
+
 func (c *client) addLocked() {
-	c.putVersion(c.newPath(""), "x-amz-object-lock-mode: GOVERNANCE",
-		"x-amz-object-lock-retain-until-date: "+time.Now().Add(24*time.Hour).UTC().Format(time.RFC3339))
+	c.putVersion(c.newPath(""), lockHeaders()...)
 	if it := c.anyItem(); it != nil {
 		// The ledger is not told, so it also notices if a refused deletion takes effect.
 		was, isCertain := c.ledger.known(it)

@@ -13,6 +13,7 @@ import (
 	"weed/internal/test/testcluster"
 )
 
+// ballastBytes is enough for a stripe of 3+2.
 const ballastBytes = 512 << 10
 
 func (l *life) setDiskSize(args []string) { l.diskSize = args[0] }
@@ -51,6 +52,17 @@ func (l *life) addBallast(args []string) {
 			l.ballast = append(l.ballast, it)
 		}
 	}
+	if !l.writesStripes {
+		return
+	}
+	l.await("most of the ballast is striped", patience, func() error {
+		striped, err := l.home.stripedKeys()
+		striped = slices.DeleteFunc(striped, func(key string) bool { return !strings.HasPrefix(key, "ballast-") })
+		if l.t.Logf("%d of %d objects of the ballast are striped", len(striped), len(l.ballast)); err == nil && len(striped) < len(l.ballast)/2 {
+			l.violate("promises", "most of the ballast was stored as copies")
+		}
+		return err
+	})
 }
 
 // shedBallast deletes every nth object of the ballast, so that all volumes get some garbage.

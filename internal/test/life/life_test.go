@@ -85,6 +85,10 @@ func TestStoriesUseAllSteps(t *testing.T) {
 		if !slices.Equal(steps, tell(n, layout, 5*time.Minute, true)) {
 			t.Fatalf("the seed %d gives two stories", n)
 		}
+		encodes := slices.Contains(steps, "flag -erasure=auto") || slices.Contains(steps, "flag -survive=2")
+		if encodes && !slices.Contains(steps, "stripes") {
+			t.Errorf("the seed %d has erasure coding, and does not require a stripe", n)
+		}
 		for _, step := range steps {
 			verb := strings.Fields(step)[0]
 			if told[verb] = true; verbs[verb] == nil {
@@ -120,14 +124,15 @@ type life struct {
 	everyMachine       []*machine
 	diskSize           string // of the disks that are added
 
-	home, mirror *store
-	clients      *clients
-	point        *point
-	ballast      []*item
-	small        []*item
-	largeFiles   []int64              // the sizes of the copies of filer.db before the small objects were deleted
-	advised      map[string]time.Time // since when weed status prints each command
-	background   sync.WaitGroup
+	home, mirror  *store
+	clients       *clients
+	point         *point
+	ballast       []*item
+	small         []*item
+	writesStripes bool                 // as the step "stripes" or "unstriped" has last shown
+	largeFiles    []int64              // the sizes of the copies of filer.db before the small objects were deleted
+	advised       map[string]time.Time // since when weed status prints each command
+	background    sync.WaitGroup
 }
 
 func live(t *testing.T, seed uint64, steps []string) {
@@ -228,6 +233,7 @@ var verbs = map[string]func(l *life, args []string){
 	"add": (*life).add, "remove": (*life).remove, "install": (*life).install, "flag": (*life).addFlag, "postgres": (*life).usePostgres,
 	"start": onMachine(func(l *life, m *machine) { l.home.start(m) }), "stop": onMachine((*life).stop), "move": onMachine((*life).move),
 	"clients": (*life).startClients, "wait": (*life).wait, "rest": (*life).rest, "shards": (*life).addShards, "large": onDisk((*life).addLargeVolume),
+	"stripes": (*life).addStripes, "unstriped": (*life).addUnstriped,
 
 	"kill": onMachine((*life).kill), "powercut": (*life).cutPower, "pause": onMachine((*life).pause), "cut": onMachine((*life).cut),
 	"resume": onMachine((*life).resume), "fill": diskFault("fill", (*loopdisk.Disk).Fill), "freeze": diskFault("freeze", (*loopdisk.Disk).Freeze),

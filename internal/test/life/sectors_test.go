@@ -17,7 +17,8 @@ import (
 const slowFailure = 7 * time.Second
 
 // breakSector is the step "sector ENDING start|middle|end [slow] [stays]". The story can't know which disk has which files, so the step
-// chooses among the larger files with that ending, on the disks that have no other fault.
+// chooses among the larger files with that ending, on the disks that have no other fault. The ending "column" chooses the log
+// of a column, and ".dat" any other log.
 func (l *life) breakSector(args []string) {
 	type file struct {
 		disk  *disk
@@ -27,7 +28,7 @@ func (l *life) breakSector(args []string) {
 	l.await("a file "+args[0]+" gets a bad sector", patience, func() error {
 		var files []file
 		l.walk(func(d *disk, path string, _ int64) {
-			if d.fault != "" || !strings.HasSuffix(path, args[0]) {
+			if d.fault != "" || !hasEnding(path, args[0]) {
 				return
 			}
 			if bytes := writtenBytes(path); bytes > 0 {
@@ -48,6 +49,13 @@ func (l *life) breakSector(args []string) {
 		l.t.Logf("the sector is at byte %d of %d in %s", s.Offset, f.bytes, f.path)
 		return f.disk.Break(s) // a server may have replaced the file just now
 	})
+}
+
+func hasEnding(path, ending string) bool {
+	if isColumn(path) {
+		return ending == "column"
+	}
+	return strings.HasSuffix(path, ending)
 }
 
 // writtenBytes returns the length of a file without the zeros at its end. Databases and logs grow ahead of their data.

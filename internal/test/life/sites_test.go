@@ -18,9 +18,8 @@ func (l *life) startMirror([]string) {
 	l.mirror.addDisk("m1")
 	l.mirror.start(l.mirror.machines[0])
 	key, buckets := filepath.Join(l.dir, "link.key"), l.clients.buckets
-	l.mirror.shell("store.upgrade -yes")
 	l.mirror.shell("site.key -buckets=" + strings.Join(buckets, ",") + " -plainHTTP -endpoint=http://" + l.home.addresses(8333)[0] + " -o=" + key + " home")
-	l.home.shell("store.upgrade -yes; site.add -plainHTTP -endpoint=http://" + l.mirror.addresses(8333)[0] + " -credentials=" + key + " mirror")
+	l.home.shell("site.add -plainHTTP -endpoint=http://" + l.mirror.addresses(8333)[0] + " -credentials=" + key + " mirror")
 	for _, bucket := range buckets {
 		l.home.shell("site.mirror -to=mirror " + bucket)
 	}

@@ -29,6 +29,7 @@ func (s *story) restartOneByOne(whileDown func(machine string)) {
 func (s *story) upgrade() bool {
 	s.say("install new")
 	s.restartOneByOne(func(string) {})
+	s.say("unstriped")
 	s.say("shell store.upgrade -yes")
 	s.isOld = false
 	return true
@@ -82,9 +83,9 @@ func (s *story) addDisk() bool {
 	return true
 }
 
-// removeDisk needs a disk to spare. A shard could not leave its disk if every other disk has a shard of the same volume.
+// removeDisk needs a disk to spare. If every other disk has a piece of the same volume or set, the encoder has to choose a narrower scheme.
 func (s *story) removeDisk() bool {
-	if !s.isLone() || len(s.disks["a"]) < 4 || s.wasCoding {
+	if !s.isLone() || len(s.disks["a"]) < max(4, 2*s.losses+2) || s.wasCoding && !s.hasErasure() {
 		return false
 	}
 	disk := pick(s, s.disks["a"])
@@ -165,10 +166,22 @@ func (s *story) switchErasure() bool {
 	if !s.isRedundant {
 		return false
 	}
-	s.isCoding, s.wasCoding = !s.isCoding, true
+	s.isCoding, s.isErasureOff, s.wasCoding = !s.isCoding, s.isCoding, true
 	s.say("flag -erasure=" + map[bool]string{true: "auto", false: "off"}[s.isCoding])
 	s.restartOneByOne(func(string) {})
 	s.wait(5, 10)
+	return true
+}
+
+// switchStripes turns stripes off, and mostly on again, so that the later faults meet their writers.
+func (s *story) switchStripes() bool {
+	s.areStripesOff = !s.areStripesOff
+	s.say("flag -erasure.stripes=" + strconv.FormatBool(!s.areStripesOff))
+	s.restartOneByOne(func(string) {})
+	if s.areStripesOff && !s.chance(3) {
+		s.settle()
+		s.switchStripes()
+	}
 	return true
 }
 

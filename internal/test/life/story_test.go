@@ -30,6 +30,9 @@ type story struct {
 	isOld, isCoding, wasCoding, isRedundant bool
 	losses                                  int // that the store is set to survive, or 0
 
+	isErasureOff, areStripesOff bool // by a flag
+	wroteStripes                bool // when the store has last settled
+
 	sectors    int // that have gone bad
 	hasLostTwo bool
 }
@@ -51,6 +54,9 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 		if layout == "survive" {
 			episodes = append(episodes, s.changeLosses, s.failTwoDisks, s.failTwoDisks)
 		}
+		if s.hasErasure() {
+			episodes = append(episodes, s.switchStripes)
+		}
 		if s.isOld {
 			episodes = []func() bool{s.upgrade}
 		}
@@ -70,6 +76,7 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 		s.breakSector()
 		s.settle()
 	}
+	s.prepareColumns()
 	s.say("exercise")
 	if s.chance(2) {
 		s.say("churn 8")
@@ -103,6 +110,22 @@ func (s *story) settle() {
 	s.say("settle")
 	s.awaitFullMargin()
 	s.length += settleTime
+	if now := s.writesStripes(); now != s.wroteStripes {
+		s.wroteStripes = now
+		s.say(map[bool]string{true: "stripes", false: "unstriped"}[now])
+	}
+}
+
+func (s *story) hasErasure() bool { return s.isCoding || s.losses > 0 && !s.isErasureOff }
+
+func (s *story) writesStripes() bool { return s.hasErasure() && !s.areStripesOff && !s.isOld }
+
+// logs returns the kinds of log that can get a bad sector.
+func (s *story) logs() []string {
+	if s.wroteStripes {
+		return []string{".dat", "column", "column"}
+	}
+	return []string{".dat"}
 }
 
 func (s *story) each(verb string, names []string) {
@@ -339,6 +362,7 @@ func (s *story) failTwoDisks() bool {
 	}
 	two := s.someDisks(2)
 	s.say("shards")
+	s.prepareColumns()
 	s.say("large", two[0])
 	s.say("margin 2")
 	switch s.random.IntN(5) {
@@ -351,7 +375,7 @@ func (s *story) failTwoDisks() bool {
 	case 1:
 		two = two[:1]
 		s.each("fail", two)
-		s.sector(pick(s, []string{".dat", ".shard"}), pick(s, places))
+		s.sector(pick(s, append(s.logs(), ".shard")), pick(s, places))
 	default:
 		s.each("fail", two)
 		s.hasLostTwo = true
@@ -383,6 +407,13 @@ func (s *story) replace(disk string) {
 	s.say("start", disk[:1])
 }
 
+// prepareColumns gives the next fault stripes to hit. The earlier sets may have been lost or dissolved.
+func (s *story) prepareColumns() {
+	if s.wroteStripes && s.steps[len(s.steps)-1] != "stripes" {
+		s.say("stripes")
+	}
+}
+
 var places = []string{"start", "middle", "end"}
 
 func (s *story) sector(words ...string) {
@@ -397,7 +428,7 @@ func (s *story) breakSector() bool {
 	}
 	endings, manners := []string{".idx", ".crc"}, []string{"", "", "slow"} // the log has all that these files have
 	if s.isRedundant {
-		endings, manners = append(endings, ".dat", ".dat", ".shard", "raft.db"), append(manners, "stays")
+		endings, manners = slices.Concat(endings, s.logs(), []string{".dat", ".shard", "raft.db"}), append(manners, "stays")
 		if !s.hasPostgres {
 			endings = append(endings, "filer.db")
 		}
@@ -407,6 +438,7 @@ func (s *story) breakSector() bool {
 		s.say("shards")
 		s.wasCoding = true
 	}
+	s.prepareColumns()
 	var down []string
 	if s.chance(2) {
 		down = s.machines
@@ -424,12 +456,13 @@ func (s *story) breakSector() bool {
 
 // breakOnlyCopy goes beyond the promise: a log gets a bad sector while it may have no other copy.
 func (s *story) breakOnlyCopy() bool {
+	s.prepareColumns()
 	s.say("rest")
 	dead := pick(s, s.allDisks())
 	if s.isRedundant {
 		s.say("fail", dead)
 	}
-	s.sector(".dat middle")
+	s.sector(pick(s, s.logs()), "middle")
 	if s.isRedundant {
 		s.replace(dead)
 	}
