@@ -202,9 +202,9 @@ func (c *client) body() []byte {
 	switch n := c.random.IntN(40); {
 	case n == 0:
 		return newBody(c.random, 1<<20+c.random.IntN(1<<19))
-	case n < 4:
+	case n == 1:
 		return newBody(c.random, stripeBytes+c.random.IntN(1000))
-	case n < 13:
+	case n < 11:
 		return newBody(c.random, 1+c.random.IntN(4096))
 	}
 	return newBody(c.random, 5000+c.random.IntN(60_000))
