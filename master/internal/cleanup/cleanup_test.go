@@ -27,7 +27,7 @@ type fixture struct {
 	deleted atomic.Bool
 }
 
-func start(t *testing.T, in state.VolumeState, ttl blob.TTL) *fixture {
+func start(t *testing.T, in state.VolumeState, ttl blob.TTL, others ...string) *fixture {
 	x := &fixture{Fixture: termtest.New(t), t: t}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == wire.PathVolumeDelete {
@@ -39,7 +39,12 @@ func start(t *testing.T, in state.VolumeState, ttl blob.TTL) *fixture {
 	x.cl, x.server, x.WarmUpEnd = New(x.Term), server.Listener.Addr().String(), time.Time{}
 	member := x.Join(x.server)
 	groups := []state.Group{{Primary: member, Members: []state.ServerID{member}}}
-	_, err := node.Propose(x.Ctx, x.Store, state.CreateVolumes(state.Token{1}, state.Layout{TTL: ttl, DiskVersion: 3}, groups))
+	layout := state.Layout{TTL: ttl, DiskVersion: 3}
+	for _, other := range others {
+		groups[0].Members = append(groups[0].Members, x.Join(other))
+	}
+	layout.Placement = blob.PlacementFromByte(byte(len(others)))
+	_, err := node.Propose(x.Ctx, x.Store, state.CreateVolumes(state.Token{1}, layout, groups))
 	x.must(err)
 	if x.Records.Sync(1); in != state.Creating {
 		x.must(x.Records.SetState(x.volume(), in))
@@ -108,6 +113,24 @@ func TestCreationIsGivenUpOnlyWhenItHasFailed(t *testing.T) {
 	_, err := state.Only(node.Propose(x.Ctx, x.Store, state.SetStates([]state.StateChange{finish})))
 	x.must(err)
 	x.wantKept("just after its creation", x.cl.SettleOrphans)
+}
+
+func TestCreationIsGivenUpIfTheCopiesHaveNotJoined(t *testing.T) {
+	const other = "127.0.0.1:1"
+	for _, c := range []struct {
+		inSync bool
+		bytes  uint64
+		want   state.VolumeState
+	}{{false, 8, state.Deleting}, {true, 8, state.Writable}, {false, 100, state.Writable}} {
+		x := start(t, state.Creating, blob.TTL{}, other)
+		for _, url := range []string{x.server, other} {
+			x.report(wire.Heartbeat{URL: url, Volumes: []wire.VolumeInfo{{ID: 1, Version: 3, SizeBytes: c.bytes,
+				ReplicaPlacement: wire.ReplicaPlacement{SameRackCount: 1}, CopyEpoch: x.volume().Epoch, InSync: c.inSync}}})
+		}
+		if x.Do(x.cl.SettleOrphans); x.volume().State != c.want {
+			t.Errorf("%+v: the volume is %v", c, x.volume().State)
+		}
+	}
 }
 
 func TestVolumeExpiresOnlyIfItsRecordAgrees(t *testing.T) {

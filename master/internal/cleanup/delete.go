@@ -147,10 +147,13 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 	return nil
 }
 
+// emptyLogBytes is the size of a log that has only its superblock.
+const emptyLogBytes = 8
+
 var unsettled = outage.Kind{Began: "could not resolve a volume that was being created"}
 
 // SettleOrphans decides on volumes whose creation is unfinished: an earlier leader began it, or this leader never learned the outcome. A
-// volume becomes writable if every member reports a copy. Otherwise it is deleted, once the servers have had time to report.
+// volume becomes writable if every member reports a finished copy. Otherwise it is deleted, once the servers have had time to report.
 func (cl *Controller) SettleOrphans() {
 	for _, id := range cl.term.Records.Pending() {
 		v, ok := cl.term.Machine.Volume(id)
@@ -160,7 +163,9 @@ func (cl *Controller) SettleOrphans() {
 		whole, open := true, false
 		for _, member := range v.Members {
 			p := cl.term.Tree.Presence(id, string(member))
-			whole = whole && p.Heard && p.Holds
+			// A crash may have left the files of a copy without its membership. If that is so for all copies, none of them ever leads.
+			isUnfinished := len(v.Members) > 1 && !p.InSync && p.SizeBytes <= emptyLogBytes
+			whole = whole && p.Heard && p.Holds && !isUnfinished
 			open = open || p.Here && !p.Heard
 		}
 		to := state.Deleting
