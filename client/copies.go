@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+
+	"weed/internal/wire"
 )
 
 // Copying says how far a change of who holds a volume is. Such an order takes time: whoever gives it gives it again,
@@ -73,6 +75,8 @@ type Drain struct {
 		VolumeID uint32 `json:"volumeId"`
 		Reason   string `json:"reason"`
 	} `json:"stuck"` // some of the volumes that have no other place at the moment
+	// Dissolving counts the stripes that need another scheme.
+	Dissolving wire.Dissolving `json:"dissolving,omitzero"`
 }
 
 // DrainServer has the masters move all volumes off a server, and put nothing new on it; with undo they stop. Like

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"net/url"
+
+	"weed/internal/wire"
 )
 
 // CopiesChange gives existing volumes another replication. Without Collection, VolumeID and From it is for all volumes.
@@ -37,6 +39,8 @@ type CopiesPlan struct {
 	FreeBytes uint64 `json:"freeBytes"` // of the copies that are deleted
 	// DefaultReplication is what the masters give to new blobs.
 	DefaultReplication string `json:"defaultReplication"`
+	// Dissolving counts the stripes that need another scheme.
+	Dissolving wire.Dissolving `json:"dissolving,omitzero"`
 }
 
 // Backlog is the work that the masters have left on some volumes.

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -9,6 +10,7 @@ import (
 	"weed/internal/erasure"
 	"weed/internal/erasure/stripe"
 	"weed/internal/wire"
+	"weed/replication"
 	"weed/storage"
 )
 
@@ -114,12 +116,48 @@ func (v *Volume) Advance(phase wire.ColumnPhase) error {
 	})
 }
 
+// ReopenColumn has a column of an epoch take puts in a later epoch, durably. Errors: those of stripe.AdmitReopening, and the disk's.
+func (v *Volume) ReopenColumn(epoch, next uint64) error {
+	if err := v.Unwritable(); err != nil {
+		return err
+	}
+	return v.Exclusive(func(*storage.Log) error {
+		if err := stripe.AdmitReopening(v.Column(), epoch, next); err != nil {
+			return err
+		}
+		return v.ChangeColumn(func(s *erasure.ColumnState) bool {
+			s.Reopened, s.Phase = next, uint8(wire.ColumnOpen)
+			return true
+		})
+	})
+}
+
+// ReleaseTwin makes a twin a member of a new group, whose other members have the same log.
+func (s *Set) ReleaseTwin(v *Volume, first replication.Config) error {
+	if err := v.Unwritable(); err != nil {
+		return err
+	}
+	defer s.lock(v.ID())()
+	kept := stored{Durable: firstDurable(first)}
+	if s.cfg.Cluster != nil {
+		kept.Cluster = s.cfg.Cluster()
+	}
+	text, err := json.Marshal(kept)
+	if err == nil {
+		err = v.Exclusive(func(l *storage.Log) error { return l.Release(text) })
+	}
+	if err == nil {
+		_, err = s.join(v, &first)
+	}
+	return err
+}
+
 // InstallColumn serves a finished draft in the place of old, which is nil if this server had no such volume when the rebuild began.
 func (s *Set) InstallColumn(id blob.VolumeID, draft *storage.Draft, old *Volume) (*Volume, error) {
 	defer s.lock(id)()
 	var replaced *storage.Volume
 	switch now, _ := s.Volume(id); {
-	case now != old:
+	case now != old, old != nil && old.ColumnState() == nil: // a twin may have been released
 		return nil, fmt.Errorf("volume %d has changed on this server during its rebuild", id)
 	case old == nil:
 	case old.Disabled().Err() != nil: // its turn may be stuck, and its files stay

@@ -480,10 +480,14 @@ func (s *Set) join(v *Volume, first *replication.Config) (*Member, error) {
 	}
 	fresh := first != nil
 	if fresh {
-		kept = replication.Durable{Config: *first, Complete: first.Epoch,
-			History: replication.History{{Epoch: first.Epoch, Start: replication.LogStart}}}
+		kept = firstDurable(*first)
 	}
 	return m, m.join(kept, fresh)
+}
+
+// firstDurable returns what each member of a new group keeps.
+func firstDurable(c replication.Config) replication.Durable {
+	return replication.Durable{Config: c, Complete: c.Epoch, History: replication.History{{Epoch: c.Epoch, Start: replication.LogStart}}}
 }
 
 func (s *Set) replace(change func(map[blob.VolumeID]*Volume)) {

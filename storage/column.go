@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,8 +34,22 @@ func (v *Volume) CheckOrdinary() error {
 // ChangeColumn stores another state of a column, durably, if change reports that it has changed something.
 func (v *Volume) ChangeColumn(change func(*erasure.ColumnState) bool) error {
 	return v.changeMeta(func(m *meta) bool {
+		if m.Column == nil { // a twin was released meanwhile
+			return false
+		}
 		m.Column = new(*m.Column)
 		return change(m.Column)
+	})
+}
+
+// Release turns a twin into an ordinary copy that has kept something, as by Save. One file changes, so a crash leaves the one or the other.
+func (l *Log) Release(kept json.RawMessage) error {
+	if c := l.v.ColumnState(); c == nil || !c.Twin || l.v.Origin() != (Origin{}) {
+		return fmt.Errorf("volume %d is no twin, or was compacted", l.v.id)
+	}
+	return l.v.changeMeta(func(m *meta) bool {
+		m.Column, m.Replication, m.Elsewhere = nil, kept, true
+		return true
 	})
 }
 
@@ -62,7 +77,7 @@ var columnSuperblock = Superblock{Version: CurrentVersion, ExtraLength: erasure.
 
 // headOf returns a superblock, with the extra part of a column unless that is nil.
 func headOf(super Superblock, column *erasure.ColumnState) []byte {
-	if column == nil {
+	if column == nil || column.Twin {
 		return super.AppendBinary(nil)
 	}
 	return append(super.AppendBinary(nil), column.Bytes()...)
@@ -98,6 +113,7 @@ func (r *recovery) findColumn(m *meta) (*meta, error) {
 	v := r.v
 	inLog, err := readColumn(v.dat(), v.superblock)
 	switch known := m != nil && m.Column != nil; {
+	case known && m.Column.Twin && v.superblock.ExtraLength == 0:
 	case known && err != nil:
 		v.superblock.ExtraLength, r.wrongSuperblock = erasure.ColumnBytes, true
 	case errors.Is(err, erasure.ErrNoColumn):

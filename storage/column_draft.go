@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"time"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
@@ -33,6 +34,18 @@ func (f Files) draft() Files {
 
 // BeginDraft chooses a directory for a column of about so many bytes. inReserve is as for CreateInReserve.
 func (s *Store) BeginDraft(id blob.VolumeID, collection string, state erasure.ColumnState, bytes uint64, inReserve bool) (*Draft, error) {
+	return s.beginDraft(id, collection, columnSuperblock, state, s.cfg, bytes, inReserve)
+}
+
+// BeginTwin is BeginDraft for a log that is to become a copy of an ordinary volume. A column's own log can't, because replication begins right
+// after the superblock. All records get the same time, so the same fragments give the same bytes on each server. A twin may use the reserve.
+func (s *Store) BeginTwin(id blob.VolumeID, collection string, state erasure.ColumnState, p blob.Placement, at time.Time, bytes uint64) (*Draft, error) {
+	cfg := s.cfg
+	state.Twin, cfg.Now = true, func() time.Time { return at }
+	return s.beginDraft(id, collection, Superblock{Version: CurrentVersion, Placement: p}, state, cfg, bytes, true)
+}
+
+func (s *Store) beginDraft(id blob.VolumeID, collection string, super Superblock, state erasure.ColumnState, cfg Config, bytes uint64, inReserve bool) (*Draft, error) {
 	if err := errors.Join(blob.CheckCollection(collection), state.CheckFor(id)); err != nil {
 		return nil, err
 	}
@@ -54,7 +67,7 @@ func (s *Store) BeginDraft(id blob.VolumeID, collection string, state erasure.Co
 		return nil, errors.Join(cmp.Or(err, fmt.Errorf("volume %d: %w: restart this server", id, ErrHalfSwapped)), d.Close())
 	}
 	if err = errors.Join(s.dirs[dir].holdColumns(fsys), d.files.draft().Remove()); err == nil {
-		d.v, err = d.files.draft().create(headOf(columnSuperblock, &state), meta{Column: &state}, s.cfg)
+		d.v, err = d.files.draft().create(headOf(super, &state), meta{Column: &state}, cfg)
 	}
 	if err != nil {
 		return nil, errors.Join(err, d.Close())

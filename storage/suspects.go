@@ -106,7 +106,7 @@ func (s *Snapshot) CheckFrame(pace Pace) error {
 }
 
 func (s *Snapshot) checkHead(pace Pace) error {
-	if own := s.v.ColumnState(); own != nil {
+	if own := s.v.ColumnState(); own != nil && !own.Twin {
 		return s.checkColumn(own.Column)
 	}
 	coded, ok := s.Dat.(*codedFile)

@@ -52,6 +52,7 @@ func (t *Tree) noteColumnLength(info *wire.VolumeInfo) {
 	id, now := blob.VolumeID(info.ID), epochLength{info.Column.Epoch, ExtentOf(info).Length}
 	switch h := t.histories[id]; {
 	case info.Column.Phase == wire.ColumnFormer: // after a loss of the records, its successor may have the same epoch
+	case t.volumes[id] != nil: // the column has become that volume
 	case h == nil || now.epoch > h.epoch:
 		t.histories[id], t.advanced[id] = &columnHistory{epochLength: now}, struct{}{}
 	case now.epoch < h.epoch:

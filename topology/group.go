@@ -29,6 +29,7 @@ func (t *Tree) Bind(id blob.VolumeID, g Group) {
 	v := t.volumes[id]
 	if v == nil {
 		v = t.newVolume(id, g.Key)
+		delete(t.histories, id) // of a column that has become this volume
 	} else if v.layout.key == g.Key && v.open == g.Open && v.epoch == g.Epoch && v.anyPlacement == g.AnyPlacement &&
 		v.sealed == g.Sealed && slices.Equal(v.members, g.Members) {
 		return

@@ -26,6 +26,10 @@ type ColumnState struct {
 	Skipped []blob.Key `json:"skipped,omitempty"` // in ascending order
 	// Unsure says that Skipped may lack keys, because they were too many or the list was lost.
 	Unsure bool `json:"unsure,omitempty"`
+	// Reopened is the epoch in which the column has last been opened again, or 0. The identity keeps the epoch in which the log was created.
+	Reopened uint64 `json:"reopened,omitempty"`
+	// Twin says that the log is to become a copy of an ordinary volume. So its superblock has no identity.
+	Twin bool `json:"twin,omitempty"`
 }
 
 // ColumnBytes is the length of a Column in the extra part of a superblock. storage/FORMAT.md has the layout.

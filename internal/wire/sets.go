@@ -41,7 +41,7 @@ const (
 // Column says that a volume is a column. Its position is its id minus First, and data columns come first. The zero value is an ordinary volume.
 type Column struct {
 	Set         uint64      `json:"set,string"` // random, never 0
-	Epoch       uint64      `json:"epoch"`      // of this column. It begins at 1, and each rebuild raises it
+	Epoch       uint64      `json:"epoch"`      // of this column. It begins at 1, and each rebuild and each reopening raises it
 	First       uint32      `json:"first"`
 	Data        uint8       `json:"data"`
 	Parity      uint8       `json:"parity"`
@@ -109,6 +109,17 @@ const (
 	StepComplete ColumnStep = "complete"
 	// StepDiscard has a server delete a column, if the column has exactly the command's set and epoch. A missing column counts as deleted.
 	StepDiscard ColumnStep = "discard"
+	// StepReopen has a closed column of the command's epoch take puts again, in the epoch Next.
+	StepReopen ColumnStep = "reopen"
+
+	// StepTwin is StepRebuild for a twin: a former column whose log has the form of an ordinary volume. It fails if a live stripe may be missing.
+	StepTwin ColumnStep = "twin"
+	// StepClone creates another twin from its only source, which is a twin. Both logs have the same bytes.
+	StepClone ColumnStep = "clone"
+	// StepRelease turns a twin into a member of an ordinary volume, whose first epoch is the epoch of the twins.
+	StepRelease ColumnStep = "release"
+	// StepVerify has a member of such a volume read its fragments. It fails if one is damaged, or if the sources have a stripe that it lacks.
+	StepVerify ColumnStep = "verify"
 )
 
 // ColumnCommand asks for a step.
@@ -121,13 +132,22 @@ type ColumnCommand struct {
 	Bytes      uint64         `json:"bytes,omitempty"`   // the expected length of a rebuilt column
 	Reserve    bool           `json:"reserve,omitempty"` // a rebuild may use the space that a disk keeps for vacuums
 	Class      string         `json:"class,omitempty"`   // the iosched.Class of the step, "" for the lowest
+	Next       uint64         `json:"next,omitempty"`    // see StepReopen
+	Twins      Twins          `json:"twins,omitzero"`
+}
+
+// Twins is what all twins of a column have in common.
+type Twins struct {
+	Placement uint8    `json:"placement"` // of their superblocks, as blob.Placement.Byte
+	Second    int64    `json:"second"`    // the Unix time of their records
+	Members   []string `json:"members"`   // their servers, the primary first
 }
 
 // ColumnSource is a column that a step may read. If it has the command's own id, its intact fragments are copied and not computed.
 type ColumnSource struct {
 	ID     uint32 `json:"id"`
 	Server string `json:"server"` // its name
-	Epoch  uint64 `json:"epoch"`
+	Epoch  uint64 `json:"epoch"`  // 0 for a member of the ordinary volume that the column has become
 	// Former says that the column is not the recorded one. It may have keys that were deleted since.
 	Former bool `json:"former,omitempty"`
 }
@@ -139,6 +159,8 @@ type ColumnStatus struct {
 	Error   string `json:"error,omitempty"`
 	// Covered comes from StepComplete. It lists the former sources with the command's id whose keys are all intact in this column, or proved dead.
 	Covered []ColumnSource `json:"covered,omitempty"`
+	// Sum comes from StepTwin and StepClone. It is the CRC32-C of the twin's records.
+	Sum uint32 `json:"sum,omitempty"`
 }
 
 // ColumnKeys is a page of a column's keys, in ascending order.
@@ -153,4 +175,11 @@ type ColumnKeys struct {
 	Sizes  []uint32 `json:"sizes"`
 	// Unsure says that the column may have lost keys without knowing which. Their absence proves nothing.
 	Unsure bool `json:"unsure,omitempty"`
+}
+
+// Dissolving counts the sets whose data a change has to store again, because no move of their columns will do.
+type Dissolving struct {
+	Sets    int    `json:"sets"`
+	Bytes   uint64 `json:"bytes"`   // of their live data
+	Seconds int64  `json:"seconds"` // an estimate for busy spinning disks
 }

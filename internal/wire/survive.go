@@ -26,4 +26,6 @@ type SurvivePlan struct {
 	Volumes     int    `json:"volumes"`
 	CopyBytes   uint64 `json:"copyBytes"`
 	FreeBytes   uint64 `json:"freeBytes"`
+	// Dissolving counts the stripes that need another scheme.
+	Dissolving Dissolving `json:"dissolving,omitzero"`
 }

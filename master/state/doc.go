@@ -93,7 +93,8 @@
 //	erasure revision u64, policy, flags u8 (1 sealed, 2 raised), earlier placement u8, data shards u8, parity
 //	        shards u8, code u64; unless that is 0: floor i64, revision of the log u16, count u8, holder text each
 //	set     id u64, first volume id u32, revision u64, collection text, placement u8, data columns u8, parity columns u8,
-//	        state u8; for each column: holder text, epoch u64, promised epoch u64, target text, checked incarnation u64
+//	        state u8; for each column: holder text, epoch u64, promised epoch u64, target text, checked incarnation u64,
+//	        ordinary u8 (0 or 1); of the twins: position u8, placement u8, count u8, server text each
 //	S3 key  access key text, identity text, created i64 (unix seconds), disabled u8 (0 or 1), sealed secret
 //	        (length u16, bytes), count of actions u16, action text each; up to MaxS3KeyBytes
 //

@@ -20,8 +20,26 @@ type Set struct {
 	Collection string
 	Placement  blob.Placement // that the writers asked for. The columns must survive the same losses
 	Scheme     Scheme
-	State      VolumeState // Creating, then Writable, then ReadOnly. Nothing leads back
+	State      VolumeState // Creating, then Writable, then ReadOnly. Only higher epochs for all columns lead back
 	Columns    []Column    // by position
+	Twins      Twins       // the latest of a set that dissolves, or zero
+}
+
+// Twins says that some servers have identical and complete logs of a data column, in its promised epoch. They become an ordinary volume.
+type Twins struct {
+	Position  int
+	Placement blob.Placement
+	Members   []ServerID // the primary first
+}
+
+// HasTwins reports whether the set's twins are those of a position.
+func (s *Set) HasTwins(position int) bool {
+	return len(s.Twins.Members) > 0 && s.Twins.Position == position
+}
+
+// Dissolves reports whether a data column has become an ordinary volume, or is about to.
+func (s *Set) Dissolves() bool {
+	return len(s.Twins.Members) > 0 || slices.ContainsFunc(s.Columns, func(c Column) bool { return c.Ordinary })
 }
 
 // Column is the record of one column.
@@ -34,6 +52,8 @@ type Column struct {
 	Target   ServerID
 	// Checked is the incarnation of the holder in which the column was created, or was last compared with the other columns.
 	Checked uint64
+	// Ordinary says that a volume has taken the place of this data column, for good. The column has no holder then.
+	Ordinary bool
 }
 
 // VolumeID returns the id of the column at a position.
@@ -64,16 +84,26 @@ func (s *Set) With(position int, c Column) *Set {
 }
 
 // PutSet replaces the record that has the revision of s. With revision 0 it records a set whose ids are not in use. A repetition is a
-// conflict. Result: the new record; ErrConflict, ErrRemoved, ErrNoServer, ErrExhausted.
+// conflict. If the column of the twins becomes ordinary, the same command records their volume.
+// Result: the new record; ErrConflict, ErrRemoved, ErrNoServer, ErrExhausted.
 func PutSet(s *Set) Command[*Set] { return Command[*Set]{appendSet(head(kindPutSet, 512), s)} }
 
-// RemoveSet removes the record that has the revision of s. The ids of its columns are never used again. Result: that record; ErrConflict.
+// RemoveSet removes the record that has the revision of s. The ids of its columns are never used again, and its ordinary volumes stay.
+// Result: that record; ErrConflict.
 func RemoveSet(s *Set) Command[*Set] {
 	return Command[*Set]{binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(head(kindRemoveSet, 12), uint32(s.First)), s.Revision)}
 }
 
 // SetOf returns the set of which a volume is a column, or nil.
 func (v *View) SetOf(id blob.VolumeID) *Set { return v.records.setOf(id) }
+
+// IsColumn reports whether an id belongs to a set, and no ordinary volume has taken it.
+func (v *View) IsColumn(id blob.VolumeID) bool { return v.records.isColumn(id) }
+
+func (r *records) isColumn(id blob.VolumeID) bool {
+	s := r.setOf(id)
+	return s != nil && !s.Columns[id-s.First].Ordinary
+}
 
 // SetCount returns the number of sets.
 func (v *View) SetCount() int { return v.records.sets.len() }
@@ -115,7 +145,7 @@ func (r *records) setOf(id blob.VolumeID) (found *Set) {
 }
 
 // maxSetBytes bounds a Set in a snapshot.
-const maxSetBytes = 8 + 4 + 8 + 2 + MaxTextBytes + 4 + erasure.MaxShards*(2*(2+MaxTextBytes)+3*8)
+const maxSetBytes = 8 + 4 + 8 + 2 + MaxTextBytes + 4 + 3 + erasure.MaxShards*(3*(2+MaxTextBytes)+3*8+1)
 
 func appendSet(b []byte, s *Set) []byte {
 	be := binary.BigEndian
@@ -124,6 +154,13 @@ func appendSet(b []byte, s *Set) []byte {
 	for _, c := range s.Columns {
 		b = be.AppendUint64(be.AppendUint64(appendText(b, string(c.Holder)), c.Epoch), c.Promised)
 		b = be.AppendUint64(appendText(b, string(c.Target)), c.Checked)
+		if b = append(b, 0); c.Ordinary {
+			b[len(b)-1] = 1
+		}
+	}
+	b = append(b, byte(s.Twins.Position), s.Twins.Placement.Byte(), byte(len(s.Twins.Members)))
+	for _, member := range s.Twins.Members {
+		b = appendText(b, string(member))
 	}
 	return b
 }
@@ -137,16 +174,37 @@ func (f *fields) set() *Set {
 	}
 	for f.err == nil && len(s.Columns) < s.Scheme.Shards() {
 		c := Column{Holder: ServerID(f.text()), Epoch: f.u64(), Promised: f.u64(), Target: ServerID(f.text()), Checked: f.u64()}
+		ordinary := f.u8()
+		if c.Ordinary = ordinary == 1; ordinary > 1 || c.Ordinary && (c.Holder != "" || c.Target != "" || len(s.Columns) >= s.Scheme.Data) {
+			f.fail("ordinary column %+v", c)
+		}
 		if (c.Holder == "") != (c.Epoch == 0) || c.Promised < c.Epoch || c.Promised > MaxEpoch || c.Target != "" && c.Promised == c.Epoch {
 			f.fail("column %+v", c)
 		}
 		// A rebuilt column lacks the stripes that are put after its rebuild has begun.
-		if s.State != ReadOnly && c.Promised != 1 {
+		if s.State != ReadOnly && (c.Promised != c.Epoch || c.Holder == "") {
 			f.fail("a column of a set that is %s has the epoch %d", s.State, c.Promised)
 		}
 		s.Columns = append(s.Columns, c)
 	}
+	s.Twins = f.twins(s)
 	return s
+}
+
+func (f *fields) twins(s *Set) Twins {
+	t := Twins{Position: int(f.u8()), Placement: blob.PlacementFromByte(f.u8())}
+	n := int(f.u8())
+	if f.err == nil && n > 0 && (n != t.Placement.Copies() || t.Position >= s.Scheme.Data || s.State != ReadOnly || s.Columns[t.Position].Promised == 0) {
+		f.fail("%d twins at position %d with placement %s", n, t.Position, t.Placement)
+	}
+	for f.err == nil && len(t.Members) < n {
+		member := ServerID(f.text())
+		if f.check(member.check); slices.Contains(t.Members, member) {
+			f.fail("two twins on %s", member)
+		}
+		t.Members = append(t.Members, member)
+	}
+	return t
 }
 
 type putSet struct{ set *Set }
@@ -160,6 +218,11 @@ func (op putSet) apply(m *Machine) any {
 	if err := m.live.admitSet(next, before == nil); err != nil {
 		return err
 	}
+	if at := next.Twins.Position; before != nil && next.HasTwins(at) && next.Columns[at].Ordinary && !before.Columns[at].Ordinary {
+		if err := m.recordTwins(next); err != nil {
+			return err
+		}
+	}
 	next.Revision++
 	m.raiseVolumeID(next.VolumeID(len(next.Columns) - 1))
 	m.live.replaceSet(before, next)
@@ -167,14 +230,43 @@ func (op putSet) apply(m *Machine) any {
 	return next
 }
 
+// recordTwins records the volume of a set's twins, like a coded volume after its vacuum. So the encoder takes it at once.
+func (m *Machine) recordTwins(s *Set) error {
+	const diskVersion = 3
+	t := &s.Twins
+	v := &Volume{ID: s.VolumeID(t.Position), Layout: Layout{Collection: s.Collection, Placement: t.Placement, DiskVersion: diskVersion},
+		State: ReadOnly, Epoch: s.Columns[t.Position].Promised, Group: Group{Members: slices.Clone(t.Members)},
+		Erasure: &Erasure{Revision: 1, Sealed: true, Code: Code{Scheme: s.Scheme}}}
+	if m.live.count >= MaxVolumes {
+		return fmt.Errorf("%w: %d volumes", ErrExhausted, m.live.count)
+	}
+	if err := m.live.intern(&v.Group); err != nil {
+		return err
+	}
+	if t.Placement.Copies() > s.Placement.Copies() {
+		v.Erasure.Raised, v.Erasure.Before = true, s.Placement
+	} else if t.Placement != s.Placement {
+		v.request(s.Placement)
+	}
+	m.put(nil, v)
+	return nil
+}
+
 // follows reports whether a record may replace another.
 func (s *Set) follows(before *Set) bool {
+	// No late command of the closed set may reach a column that takes puts again.
+	reopens := s.State == Writable && before.State == ReadOnly &&
+		slices.EqualFunc(s.Columns, before.Columns, func(c, old Column) bool { return c.Holder == old.Holder && c.Epoch > old.Promised })
+	staysOpen := s.State >= before.State && slices.EqualFunc(s.Columns, before.Columns, func(c, old Column) bool { return c.Epoch == old.Epoch })
 	return s.ID == before.ID && s.Revision == before.Revision && s.Collection == before.Collection && s.Scheme == before.Scheme &&
-		s.State >= before.State && slices.EqualFunc(s.Columns, before.Columns, Column.follows)
+		(s.State == ReadOnly || staysOpen || reopens) && slices.EqualFunc(s.Columns, before.Columns, Column.follows)
 }
 
 // follows refuses to record a column that was replaced or given up, because a command to discard that column may be on its way.
 func (c Column) follows(before Column) bool {
+	if c.Ordinary || before.Ordinary {
+		return c.Ordinary && c.Promised == before.Promised
+	}
 	stays := c.Holder == before.Holder && c.Epoch == before.Epoch
 	rebuilt := c.Holder == before.Target && c.Epoch == before.Promised
 	keepsPromise := c.Promised == before.Promised && (c.Target == before.Target || c.Target == "")
@@ -183,6 +275,11 @@ func (c Column) follows(before Column) bool {
 
 // admitSet checks that the holders of a set are on record, and that the ids of a new set are free.
 func (l *live) admitSet(s *Set, isNew bool) error {
+	for _, member := range s.waitingTwins() {
+		if l.known[member] == nil {
+			return fmt.Errorf("%w: %s", ErrNoServer, member)
+		}
+	}
 	for i, c := range s.Columns {
 		switch v, err := l.volume(s.VolumeID(i)); {
 		case c.Holder != "" && l.known[c.Holder] == nil:
@@ -190,13 +287,21 @@ func (l *live) admitSet(s *Set, isNew bool) error {
 		case !isNew:
 		case l.sets.len() >= MaxVolumes/erasure.MaxShards:
 			return fmt.Errorf("%w: %d sets", ErrExhausted, l.sets.len())
-		case err == ErrRemoved:
+		case err == ErrRemoved && !c.Ordinary:
 			return err
-		case v != nil || l.setOf(s.VolumeID(i)) != nil:
+		case v != nil && !c.Ordinary || l.setOf(s.VolumeID(i)) != nil:
 			return fmt.Errorf("%w: volume %d exists", ErrConflict, s.VolumeID(i))
 		}
 	}
 	return nil
+}
+
+// waitingTwins returns the servers of the twins that have no volume record yet. They count as holders, so that their records stay.
+func (s *Set) waitingTwins() []ServerID {
+	if len(s.Twins.Members) == 0 || s.Columns[s.Twins.Position].Ordinary {
+		return nil
+	}
+	return s.Twins.Members
 }
 
 // replaceSet changes the sets and their indexes. before or after may be nil.
@@ -207,6 +312,9 @@ func (l *live) replaceSet(before, after *Set) {
 		for i, c := range before.Columns {
 			l.columns.remove(l.edit, c.Holder, before.VolumeID(i))
 		}
+		for _, member := range before.waitingTwins() {
+			l.columns.remove(l.edit, member, before.VolumeID(before.Twins.Position))
+		}
 	}
 	if after != nil {
 		if l.sets.set(l.edit, after.First, after); after.State == Writable {
@@ -214,6 +322,9 @@ func (l *live) replaceSet(before, after *Set) {
 		}
 		for i, c := range after.Columns {
 			l.columns.add(l.edit, c.Holder, after.VolumeID(i))
+		}
+		for _, member := range after.waitingTwins() {
+			l.columns.add(l.edit, member, after.VolumeID(after.Twins.Position))
 		}
 	}
 }
@@ -229,8 +340,10 @@ func (op removeSet) apply(m *Machine) any {
 		return fmt.Errorf("%w: the set of volume %d has changed", ErrConflict, op.first)
 	}
 	m.live.replaceSet(s, nil)
-	for i := range s.Columns {
-		m.live.removed.set(m.live.edit, s.VolumeID(i), struct{}{})
+	for i, c := range s.Columns {
+		if !c.Ordinary {
+			m.live.removed.set(m.live.edit, s.VolumeID(i), struct{}{})
+		}
 	}
 	m.touched = true
 	return s

@@ -79,7 +79,7 @@ func (m *Machine) adopt(asked *Volume) (*Volume, error) {
 		return conflict(known)
 	case err == ErrRemoved:
 		return nil, err
-	case l.setOf(asked.ID) != nil:
+	case l.isColumn(asked.ID):
 		return nil, fmt.Errorf("%w: volume %d is a column", ErrConflict, asked.ID)
 	}
 	if l.count >= MaxVolumes {

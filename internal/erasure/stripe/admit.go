@@ -54,7 +54,7 @@ func Describe(s *erasure.ColumnState) wire.Column {
 	if s == nil {
 		return wire.Column{}
 	}
-	return wire.Column{Set: s.Set, Epoch: s.Epoch, First: uint32(s.First), Data: uint8(s.Data), Parity: uint8(s.Parity), Replication: s.Replication,
+	return wire.Column{Set: s.Set, Epoch: max(s.Epoch, s.Reopened), First: uint32(s.First), Data: uint8(s.Data), Parity: uint8(s.Parity), Replication: s.Replication,
 		Phase: cmp.Or(wire.ColumnPhase(s.Phase), wire.ColumnClosed)}
 }
 
@@ -84,4 +84,12 @@ func CheckFragment(c wire.Column, fid blob.FileID, pairs []byte, length int, sum
 			ErrFragment, length, sum, h.FragmentBytes(position), h.Sums[position])
 	}
 	return nil
+}
+
+// AdmitReopening returns why a column refuses a command to go from one epoch to a later epoch, and to take puts again.
+func AdmitReopening(c wire.Column, epoch, next uint64) error {
+	if next <= epoch { // a late put of the old epoch would be accepted
+		return fmt.Errorf("%w epoch %d: a reopening must raise the epoch %d", blob.ErrMalformed, next, epoch)
+	}
+	return Admit(c, epoch, Repair)
 }

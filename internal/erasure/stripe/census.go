@@ -35,12 +35,13 @@ type census struct {
 	sources []wire.ColumnSource // in the order in which they are read
 	keys    map[blob.Key]*holders
 
-	heard   group // have listed all their keys, and have not failed since
-	current group
-	own     group // have the job's position
-	open    group // are current, and still take puts
-	unsure  group
-	failure error // of the sources that are not heard
+	heard    group // have listed all their keys, and have not failed since
+	current  group
+	own      group // have the job's position
+	open     group // are current, and still take puts
+	unsure   group
+	ordinary group // have become ordinary volumes
+	failure  error // of the sources that are not heard
 }
 
 // count lists the keys above after, up to until.
@@ -78,6 +79,9 @@ func (j *Job) count(after, until uint64) (*census, error) {
 		}
 		if s.ID == uint32(j.ID) {
 			c.own |= one(i)
+		}
+		if s.Epoch == 0 {
+			c.ordinary |= one(i)
 		}
 		if err := c.list(i, after, until); err != nil {
 			c.fail(i, err)
@@ -164,11 +168,19 @@ func (c *census) heardAll() bool {
 // isDead reports whether a stripe is proved to be deleted, or never to have been acknowledged. An acknowledged stripe was in all columns,
 // and a set bears the loss of m fragments. So no current column may have the key, and more than m must lack it without an excuse.
 func (c *census) isDead(h *holders) bool {
-	sure := c.heard & c.current &^ (c.open | c.unsure)
 	// Columns also skip a stripe that is half deleted. If a former column still has that key, the excuse would keep the column for ever.
 	// So no excuse counts once all current columns lack the key, and the former columns are too few to give it.
-	hopeless := sure == c.current && c.heardAll() && c.failure == nil && c.positions(h.have&^h.damaged) < int(c.Column.Data)
-	return h.have&c.current == 0 && (hopeless || c.positions(sure&^h.skipped) > int(c.Column.Parity))
+	hopeless := c.sure() == c.current && c.heardAll() && c.failure == nil && c.positions(h.have&^h.damaged) < int(c.Column.Data)
+	// An ordinary volume also has blobs that have never been fragments.
+	return h.have&c.current == 0 && hopeless || h.have&c.current&^c.ordinary == 0 && c.isRefuted(h)
+}
+
+// sure returns the sources whose lists are complete.
+func (c *census) sure() group { return c.heard & c.current &^ (c.open | c.unsure) }
+
+// isRefuted reports whether more than m current columns lack a key without an excuse.
+func (c *census) isRefuted(h *holders) bool {
+	return c.positions(c.sure()&^(h.have|h.skipped)) > int(c.Column.Parity)
 }
 
 // isOver reports whether a key needs neither a fragment nor a place among the skipped keys.

@@ -85,7 +85,8 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 	for set := range h.Term.Machine.View().Sets() {
 		found = found || r.selectsSet(set)
 	}
-	switch err := cmp.Or(h.Term.RefuseColumn(r.id), h.Redundancy.Sets.CheckPlacement(r.to, r.selectsSet)); {
+	sets, err := h.Redundancy.Sets.CheckPlacement(r.to, r.selectsSet)
+	switch err := cmp.Or(h.Term.RefuseColumn(r.id), err); {
 	case err != nil:
 		h.api.fail(ctx, err)
 		return
@@ -97,10 +98,15 @@ func (h adminRoutes) serveCopies(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	plan, err := h.Redundancy.ChangeReplication(volumes, r.to, r.dry)
+	if err == nil && !r.dry {
+		err = h.Redundancy.Sets.SetPlacement(r.to, r.selectsSet)
+	}
 	if err != nil {
 		h.api.fail(ctx, err)
 		return
 	}
+	plan.Volumes, plan.Unchanged = plan.Volumes+sets.Volumes, plan.Unchanged+sets.Unchanged
+	plan.CopyBytes, plan.Dissolving = plan.CopyBytes+sets.CopyBytes, sets.Dissolving
 	plan.DefaultReplication = h.Term.DefaultPlacement().String()
 	httpx.JSON(ctx, fasthttp.StatusOK, &plan)
 }
@@ -112,7 +118,10 @@ func (h statusRoutes) serveCopiesStatus(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, err)
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.Changes(r.isUnderWay))
+	left := h.Redundancy.Changes(r.isUnderWay)
+	r.from = &r.to // a set has its new replication on record at once
+	h.Redundancy.Sets.AddChanges(&left, r.selectsSet)
+	httpx.JSON(ctx, fasthttp.StatusOK, &left)
 }
 
 // serveReplicateAll answers POST /vol/replicate/all: all missing copies are to be made now.

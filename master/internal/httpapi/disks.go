@@ -185,7 +185,7 @@ func (h adminRoutes) serveForget(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
 	var err error
 	id, _ := blob.ParseVolumeID(param(ctx, "volumeId")) // namedVolume reports the error
-	if set := h.Term.Machine.View().SetOf(id); set != nil {
+	if set := h.Term.Machine.View().SetOf(id); set != nil && !set.Columns[id-set.First].Ordinary {
 		err = h.Redundancy.Sets.Forget(set.First, cleanup.ErrBrokenDisk)
 	} else if v, ok := h.namedVolume(ctx); ok {
 		err = h.Cleanup.Forget(v)

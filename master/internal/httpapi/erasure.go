@@ -64,13 +64,18 @@ func (h adminRoutes) serveErasureSet(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.Status(id, true))
 }
 
-// serveErasureMove answers POST /vol/erasure/move: it moves a shard to another server. The client repeats it like /vol/move.
+// serveErasureMove answers POST /vol/erasure/move: it moves a shard or a column to another server. The client repeats it like /vol/move.
 func (h adminRoutes) serveErasureMove(ctx *fasthttp.RequestCtx) {
+	to, view := h.api.serverParam(ctx, "to"), h.Term.Machine.View()
+	if id, err := blob.ParseVolumeID(param(ctx, "volumeId")); err == nil && to != "" && view.IsColumn(id) {
+		progress, err := h.Redundancy.Sets.MoveColumn(view.SetOf(id), id, to)
+		h.answerProgress(ctx, progress, err)
+		return
+	}
 	v, ok := h.namedVolume(ctx)
 	if !ok {
 		return
 	}
-	to := h.api.serverParam(ctx, "to")
 	number, err := strconv.Atoi(param(ctx, "shard"))
 	if err != nil || to == "" {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameters shard and to are needed: the number of a shard, and the host:port of a server")

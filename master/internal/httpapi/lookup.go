@@ -99,10 +99,8 @@ func (api *Server) lookUp(asked, collection string) (Found, error) {
 	}
 	var buf [8]*state.Server
 	at, err := api.holders(id, collection, buf[:0])
-	if _, plain := api.node.Machine.Volume(id); !plain && !errors.Is(err, node.ErrNotFound) {
-		if set := api.node.Machine.View().SetOf(id); set != nil { // a reader of a column without a holder needs the other columns
-			answer.Set, err = api.node.LocateSet(set), nil
-		}
+	if set := api.node.Machine.View().SetOf(id); set != nil && !errors.Is(err, node.ErrNotFound) {
+		answer.Set, err = api.node.LocateSet(set), nil // a reader of a column without a holder needs the other columns
 	}
 	if err != nil {
 		answer.Error = err.Error()

@@ -76,7 +76,7 @@ func (h statusRoutes) reportColumn(server string, info wire.VolumeInfo) CopyRepo
 	id, view := blob.VolumeID(info.ID), h.Term.Machine.View()
 	r, set := CopyReport{VolumeInfo: info, Members: []string{}, State: "stray"}, view.SetOf(id)
 	switch {
-	case view.Removed(blob.VolumeID(info.Column.First)):
+	case node.SetIsRemoved(view, info.Column):
 		r.State = state.Deleting.String()
 		return r
 	case set == nil || set.ID != info.Column.Set:
@@ -88,7 +88,7 @@ func (h statusRoutes) reportColumn(server string, info wire.VolumeInfo) CopyRepo
 		r.Primary = h.Term.AddressOf(c.Holder)
 		r.Members = []string{r.Primary}
 	}
-	if c.Holder != state.ServerID(server) || c.Epoch != info.Column.Epoch {
+	if c.Holder != state.ServerID(server) || c.Epoch != info.Column.Epoch && info.Column.Epoch <= c.Promised {
 		if c.Holder == state.ServerID(server) { // clients tell an orphan replica by the members
 			r.Members = []string{}
 		}
@@ -103,7 +103,7 @@ func (h statusRoutes) reportColumn(server string, info wire.VolumeInfo) CopyRepo
 // appendMissingColumn appends the report of a volume if it is a column that its holder does not report.
 func (h statusRoutes) appendMissingColumn(away []CopyReport, id blob.VolumeID) []CopyReport {
 	set := h.Term.Machine.View().SetOf(id)
-	if set == nil || set.State == state.Creating {
+	if set == nil || set.State == state.Creating || set.Columns[id-set.First].Ordinary {
 		return away
 	}
 	f, position := plan.SetFacts{Set: set, Reports: h.Term.Tree.Columns(set.First)}, int(id-set.First)
@@ -143,11 +143,13 @@ func (u *usage) addSet(f *plan.SetFacts) {
 		}
 	}
 	sum := u.Collections[f.Set.Collection]
-	for range f.Set.Scheme.Data {
-		sum.Add(largest)
+	for _, c := range f.Set.Columns[:f.Set.Scheme.Data] {
+		if !c.Ordinary {
+			sum.Add(largest)
+		}
 	}
 	u.Collections[f.Set.Collection] = sum
-	if largest.FileCount > 0 && f.Set.Scheme.Parity < u.losses && !slices.Contains(u.Weaker, f.Set.Collection) && len(u.Weaker) < maxWeaker {
+	if largest.FileCount > 0 && max(f.Set.Scheme.Parity, f.Set.Placement.Copies()-1) < u.losses && !slices.Contains(u.Weaker, f.Set.Collection) && len(u.Weaker) < maxWeaker {
 		u.Weaker = append(u.Weaker, f.Set.Collection)
 	}
 }

@@ -18,7 +18,7 @@ func (n *Node) VolumeOrColumn(id blob.VolumeID) (*state.Volume, bool) {
 		return v, true
 	}
 	s := n.Machine.View().SetOf(id)
-	if s == nil {
+	if s == nil || n.Machine.View().Removed(id) {
 		return nil, false
 	}
 	c := s.Columns[id-s.First]
@@ -32,7 +32,7 @@ func (n *Node) VolumeOrColumn(id blob.VolumeID) (*state.Volume, bool) {
 // RefuseColumn returns ErrRefused if a command for one volume names a column.
 func (n *Node) RefuseColumn(id blob.VolumeID) error {
 	s := n.Machine.View().SetOf(id)
-	if s == nil {
+	if s == nil || s.Columns[id-s.First].Ordinary {
 		return nil
 	}
 	return fmt.Errorf("%w: the volumes %d to %d hold the stripes of large objects together, and the masters repair and move them by themselves. "+
@@ -43,7 +43,10 @@ func (n *Node) RefuseColumn(id blob.VolumeID) error {
 func (n *Node) LocateSet(s *state.Set) *wire.SetLocation {
 	at := &wire.SetLocation{Set: s.ID, First: uint32(s.First), Data: s.Scheme.Data, Parity: s.Scheme.Parity, Columns: make([]wire.ColumnLocation, len(s.Columns))}
 	for i, c := range s.Columns {
-		at.Columns[i].Epoch = c.Epoch
+		at.Columns[i].Epoch, at.Columns[i].Ordinary = c.Epoch, c.Ordinary
+		if v, ok := n.Machine.Volume(s.VolumeID(i)); ok && c.Ordinary {
+			c.Holder = v.Primary
+		}
 		if server, ok := n.Machine.Server(c.Holder); ok && n.AddressOf(c.Holder) != state.Nowhere {
 			at.Columns[i].URL, at.Columns[i].PublicURL = n.AddressOf(c.Holder), server.PublicURL
 		}
@@ -55,4 +58,9 @@ func (n *Node) LocateSet(s *state.Set) *wire.SetLocation {
 func ColumnOf(s *state.Set, epoch uint64, phase wire.ColumnPhase) wire.Column {
 	return wire.Column{Set: s.ID, Epoch: epoch, First: uint32(s.First), Data: uint8(s.Scheme.Data), Parity: uint8(s.Scheme.Parity),
 		Replication: s.Placement.Byte(), Phase: phase}
+}
+
+// SetIsRemoved reports whether the set of a column has had a record. Its data volumes may have outlived it, so the parity tells that.
+func SetIsRemoved(view *state.View, c wire.Column) bool {
+	return view.Removed(blob.VolumeID(c.First) + blob.VolumeID(c.Data))
 }

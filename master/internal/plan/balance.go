@@ -16,7 +16,7 @@ import (
 // evenEnough is the inverse of the share by which the space of two disks may differ.
 const evenEnough = 16
 
-// A ShardMove is a move that the balance wants.
+// A ShardMove is a move that the balance wants. For a column, ID is the column's own id, and the number is its position.
 type ShardMove struct {
 	ID blob.VolumeID
 	Move
@@ -52,8 +52,8 @@ func gains(from, to side, bytes int64) bool {
 	return left < 0 && right >= 2*bytes || to.surplus.Rank(bytes) > from.surplus.Rank(bytes)
 }
 
-// Balance rehearses at most so many moves. It uses up the servers' lists of shards.
-func (c *Cluster) Balance(lists map[state.ServerID][]wire.Shard, factsOf func(blob.VolumeID) *Facts, most int) (moves []ShardMove) {
+// Balance rehearses at most so many moves. It uses up the servers' lists of shards, and the facts of the sets.
+func (c *Cluster) Balance(lists map[state.ServerID][]wire.Shard, factsOf func(blob.VolumeID) *Facts, sets []*SetFacts, most int) (moves []ShardMove) {
 	changed := map[blob.VolumeID]*Facts{}
 	moveOne := func(from side, targets []side) bool {
 		for len(targets) > 0 && len(lists[from.Name]) > 0 {
@@ -74,13 +74,44 @@ func (c *Cluster) Balance(lists map[state.ServerID][]wire.Shard, factsOf func(bl
 		}
 		return false
 	}
+	columns := movableColumns(sets)
+	moveColumn := func(from side, targets []side) bool {
+		for len(targets) > 0 && len(columns[from.Name]) > 0 {
+			f := columns[from.Name][0]
+			columns[from.Name] = columns[from.Name][1:]
+			position, bytes := slices.Index(f.Set.Holders(), from.Name), f.ColumnBytes()
+			for _, to := range slices.Backward(targets) {
+				if gains(from, to, bytes) && f.mayMove(position, to.Server) {
+					f.assume(position, to.Server)
+					from.Free = from.Free.With(space.Claim{Takes: -bytes})
+					moves = append(moves, ShardMove{f.Set.VolumeID(position), Move{position, to.Name}, from.Name, bytes})
+					return true
+				}
+			}
+		}
+		return false
+	}
 	for moved := true; moved && len(moves) < most; {
 		sides := c.sides()
 		moved = slices.ContainsFunc(sides, func(from side) bool {
-			return moveOne(from, slices.DeleteFunc(slices.Clone(sides), func(to side) bool { return !gains(from, to, 1) }))
+			targets := slices.DeleteFunc(slices.Clone(sides), func(to side) bool { return !gains(from, to, 1) })
+			return moveOne(from, targets) || moveColumn(from, targets)
 		})
 	}
 	return moves
+}
+
+// movableColumns returns the sets that the balance may change, by their holders. A move would close a set that takes puts.
+func movableColumns(sets []*SetFacts) map[state.ServerID][]*SetFacts {
+	on := map[state.ServerID][]*SetFacts{}
+	for _, f := range sets {
+		if f.holdsFragments() && !f.Assignable() && !f.MustDissolve() {
+			for _, holder := range f.Set.Holders() {
+				on[holder] = append(on[holder], f)
+			}
+		}
+	}
+	return on
 }
 
 // mayBalance reports whether a shard belongs to a volume at rest, and may go to a server.

@@ -153,3 +153,8 @@ func (s *Server) workingDisks() (n int) {
 	}
 	return max(n, 1)
 }
+
+// isBroken reports whether all disks of a server are out of service.
+func (s *Server) isBroken() bool {
+	return len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return !d.IsBroken() })
+}

@@ -58,7 +58,7 @@ func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Fac
 	for _, f := range units {
 		check.drain(f)
 	}
-	if err = check.narrowing(c, all, begun); err != nil {
+	if err = check.narrowing(c, all, sets, begun); err != nil {
 		maps.Copy(check.failed, check.narrows)
 	}
 	if check.homeless > 0 {
@@ -70,7 +70,7 @@ func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Fac
 	return check.failed, err
 }
 
-func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], begun bool) error {
+func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], sets []*SetFacts, begun bool) error {
 	if len(check.narrows) == 0 {
 		return nil
 	}
@@ -85,7 +85,7 @@ func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], begun bool)
 	if !c.Flag.Encodes() { // volumes with a policy of their own are narrowed all the same
 		c.Flag = state.Policy{Mode: state.Auto}
 	}
-	if u.foresee(c, all); u.lacking(margin) > 0 {
+	if u.foresee(c, all, sets); u.lacking(margin) > 0 {
 		return fmt.Errorf("%w for the shards on %s: they need a narrower scheme, and the other disks lack %s for that. Add a disk, or delete data",
 			node.ErrNoSpace, strings.Join(check.on, ", "), amount.Bytes(u.lacking(margin)))
 	}

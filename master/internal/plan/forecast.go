@@ -93,9 +93,12 @@ func (u *future) count(f *Facts) {
 
 func (u *future) forecast() space.Forecast { return u.account.Forecast(u.layouts) }
 
-// foresee counts all volumes for a future.
-func (u *future) foresee(c *Cluster, all iter.Seq[*Facts]) {
+// foresee counts all volumes and sets for a future.
+func (u *future) foresee(c *Cluster, all iter.Seq[*Facts], sets []*SetFacts) {
 	u.open(c)
+	for _, f := range sets {
+		u.countSet(f)
+	}
 	for f := range all {
 		u.count(f)
 	}
@@ -124,7 +127,7 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 		if now.countSet(f); damaged.lost != "" {
 			damaged.countSet(f)
 		}
-		if survival != nil {
+		if survival != nil && !f.IsDissolved() {
 			machines, disks := f.survives()
 			countMargins(survival, machines, disks)
 		}
@@ -155,10 +158,10 @@ func (u *future) lacking(marginBytes int64) uint64 {
 }
 
 // CheckRaise returns how many more bytes the shards take if the default placement changes, and their parity has to follow. The error is
-// ErrNoSpace if the disks lack that space.
-func (c *Cluster) CheckRaise(from, to blob.Placement, all iter.Seq[*Facts]) (moreBytes uint64, err error) {
+// ErrNoSpace if the disks lack that space. The sets have their new placement already.
+func (c *Cluster) CheckRaise(from, to blob.Placement, all iter.Seq[*Facts], sets []*SetFacts) (moreBytes uint64, err error) {
 	u := &future{from: from, to: to}
-	if u.foresee(c, all); u.live == 0 {
+	if u.foresee(c, all, sets); u.live == 0 {
 		return 0, nil
 	}
 	moreBytes = uint64(max(u.forecast().RawBytes(u.live)-u.shards, 0))

@@ -20,6 +20,7 @@ const recomparePulses = 60
 type setDecision struct {
 	*SetFacts
 	SetOutlook
+	dissolves bool
 }
 
 // DecideSet returns what is to be done for a set that this leader is not creating. It changes nothing.
@@ -35,6 +36,9 @@ func DecideSet(f *SetFacts) SetOutlook {
 	case f.Set.State == state.Creating:
 		d.abandon()
 	default:
+		if f.Set.Dissolves() {
+			d.Stage, d.FirstColumn = Begun, slices.IndexFunc(f.Set.Columns, func(c state.Column) bool { return !c.Ordinary })
+		}
 		if d.explain(); !d.updateColumns() && !f.Blind {
 			d.tend()
 		}
@@ -61,8 +65,12 @@ func (d *setDecision) adopt() {
 	}
 	c := d.Reports[0].Column
 	scheme := state.Scheme{Data: int(c.Data), Parity: int(c.Parity)}
+	columns := make([]state.Column, scheme.Shards())
+	for position, v := range d.Volumes { // the set was dissolving, and these volumes were found first
+		columns[position].Ordinary = v.Removed || v.Volume != nil && v.Volume.Collection == d.Reports[0].Collection
+	}
 	d.record(&state.Set{ID: c.Set, First: d.First, Collection: d.Reports[0].Collection, Placement: blob.PlacementFromByte(c.Replication),
-		Scheme: scheme, State: state.ReadOnly, Columns: make([]state.Column, scheme.Shards())}, "registering a set that no master knew")
+		Scheme: scheme, State: state.ReadOnly, Columns: columns}, "registering a set that no master knew")
 }
 
 // abandon ends a creation that has failed, or that an earlier leader has begun. Such a set was never assigned, unless the records are older
@@ -83,6 +91,9 @@ func (d *setDecision) updateColumns() (changed bool) {
 			if next = next.With(position, c); c.Epoch != before.Epoch {
 				next.State = state.ReadOnly
 			}
+			if next.HasTwins(position) && (c.Ordinary || c.Promised != before.Promised) { // the records are older than the disks
+				next.Twins = state.Twins{}
+			}
 		}
 	}
 	if next != d.Set {
@@ -93,8 +104,11 @@ func (d *setDecision) updateColumns() (changed bool) {
 
 func (d *setDecision) updated(position int) state.Column {
 	c, own, rebuilt := d.Set.Columns[position], d.Recorded(position), d.rebuilt(position)
-	for _, r := range d.formers(position) {
-		if r.Column.Epoch > c.Promised { // masters with newer records have given out that epoch
+	if c.Ordinary || d.hasUnknownVolume(position) {
+		return state.Column{Ordinary: true, Promised: c.Promised}
+	}
+	for _, r := range append(d.formers(position), own) {
+		if r != nil && r.Column.Epoch > c.Promised { // a reopening, or masters with newer records, have given out that epoch
 			c = state.Column{Holder: state.ServerID(r.Server), Epoch: r.Column.Epoch, Promised: r.Column.Epoch}
 		}
 	}
@@ -114,24 +128,29 @@ func (d *setDecision) updated(position int) state.Column {
 }
 
 func (d *setDecision) mayLeave(position int) bool {
-	return d.holder(position).Draining || d.excess(d.Set.Holders()) > 0 && !d.placer(d.Set.Placement, nil).outgrown(d.Set.Scheme)
+	return d.holder(position).Draining || d.movedTo(position) != nil ||
+		d.excess(d.Set.Holders()) > 0 && !d.placer(d.Set.Placement, nil).outgrown(d.Set.Scheme)
 }
 
 func (d *setDecision) tend() {
 	if d.closeColumns(); d.removeIfEmpty() {
 		return
 	}
+	d.dissolves = d.MustDissolve()
+	taken := d.dissolve()
 	breaks, recorded := d.breaksPolicy()
 	// Gateways have reserved keys in an open set, so only its closing ends their stripes at once.
-	closes := breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0
+	closes := d.dissolves || breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0
 	for position := range d.Set.Columns {
-		closes = d.replace(position) || closes || d.holder(position).Draining
+		closes = !taken(position) && d.replace(position) || closes || d.holder(position).Draining
 	}
 	if closes && d.Set.State == state.Writable {
 		d.record(d.Set.In(state.ReadOnly), "closing")
 	}
 	for position := range d.Set.Columns {
-		d.complete(position)
+		if !taken(position) {
+			d.complete(position)
+		}
 	}
 }
 
@@ -156,7 +175,7 @@ func (d *setDecision) closeColumns() {
 
 // removeIfEmpty removes a set of which more than m closed columns are complete and empty. No stripe has k fragments then.
 func (d *setDecision) removeIfEmpty() bool {
-	if d.Set.State != state.ReadOnly || d.holdsFragments() {
+	if d.Set.State != state.ReadOnly || d.holdsFragments() || d.Set.Dissolves() {
 		return false
 	}
 	s := SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting an empty set"}
@@ -179,6 +198,9 @@ func (d *setDecision) sources(without *topology.Column) (all []wire.ColumnSource
 		if r := d.Recorded(position); r != nil && r != without {
 			all = append(all, wire.ColumnSource{ID: r.ID, Server: r.Server, Epoch: r.Column.Epoch})
 		}
+		if m := d.memberOf(position); m != nil {
+			all = append(all, wire.ColumnSource{ID: uint32(d.Set.VolumeID(position)), Server: string(m.Name)})
+		}
 		for _, r := range d.formers(position) {
 			all = append(all, wire.ColumnSource{ID: r.ID, Server: r.Server, Epoch: r.Column.Epoch, Former: true})
 		}
@@ -194,10 +216,14 @@ func (d *setDecision) replace(position int) bool {
 	idle := d.count(func(i int) bool { return i != position && d.Set.Columns[i].Target != "" && d.isReported(i) }) == 0
 	var places []*Server
 	switch {
+	case d.dissolves && !d.needsSuccessor(position) && c <= unlisted: // a move would be wasted
+		return false
 	case d.needsSuccessor(position), c == intact && holder.Draining:
-		if places = d.placesFor(position, false); places == nil {
+		if places = d.placesFor(position, false); places == nil && !d.dissolves {
 			b.Stuck = fmt.Sprintf("the pieces of %s have no place: %s", cmp.Or(holder.Address, "a lost disk"), d.noPlace())
 		}
+	case idle && d.movedTo(position) != nil:
+		places = []*Server{d.movedTo(position)}
 	case c == intact && idle && d.mayLeave(position):
 		places = d.placesFor(position, true)
 	}
@@ -208,18 +234,30 @@ func (d *setDecision) replace(position int) bool {
 	switch {
 	case c == intact && holder.Draining:
 		b.Kind, b.Bytes = wire.WorkDrain, 0
+	case c == intact && d.Memory.Move != nil && d.Memory.Move.Number == position && places != nil:
+		b.Kind, d.Moves, d.Remembers = wire.WorkBalance, true, true
 	case c <= unlisted && places == nil && !d.needsSuccessor(position):
 		return false
 	}
-	if d.Backlog = append(d.Backlog, b); places == nil || d.Growing || !d.needsSuccessor(position) && (holder.Paused || !idle) {
+	if b.Kind != wire.WorkBalance { // the balance counts its own plan
+		d.Backlog = append(d.Backlog, b)
+	}
+	if places == nil || d.Growing || !d.needsSuccessor(position) && (holder.Paused || !idle) {
 		return false
 	}
-	// A stripe that is still acknowledged is in all columns that are closed. So k of them are enough, and one that hangs holds nothing up.
-	closed := d.count(func(i int) bool { return d.isReported(i) && d.Recorded(i).Column.Phase != wire.ColumnOpen })
-	if d.Set.State == state.ReadOnly && (d.count(d.takesPuts) == 0 || closed >= d.Set.Scheme.Data) {
+	if d.isClosed() {
 		d.rebuild(position, places, sources, b.Kind)
 	}
 	return true
+}
+
+// isClosed reports whether the keys of a set can be listed. A stripe that is still acknowledged is in all columns that are closed.
+// So k of them are enough, and one that hangs holds nothing up.
+func (d *setDecision) isClosed() bool {
+	closed := d.count(func(i int) bool {
+		return d.isOrdinary(i) || d.isReported(i) && d.Recorded(i).Column.Phase != wire.ColumnOpen
+	})
+	return d.Set.State == state.ReadOnly && (d.count(d.takesPuts) == 0 || closed >= d.Set.Scheme.Data)
 }
 
 func (d *setDecision) rebuild(position int, places []*Server, sources []wire.ColumnSource, work wire.WorkKind) {

@@ -8,6 +8,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/disk"
+	"weed/internal/erasure"
 	"weed/internal/wire"
 	"weed/master/state"
 	"weed/topology"
@@ -22,12 +23,21 @@ type SetFacts struct {
 	Reports []topology.Column // of servers that are up
 	Memory  SetMemory
 	Claims  space.Claims // of all running jobs
+	// Volumes has the data positions whose ids have an ordinary volume or ordinary copies, or have had a volume.
+	Volumes map[int]*Facts
+
+	Twinning bool // a step TwinColumn of this set runs
+	Begun    int  // other sets that dissolve, and are not stuck
+	Expanded int  // volumes, and twins of other sets, that wait as copies for their encoding
 }
 
 // SetMemory is what the leader remembers of a set. Its loss only repeats work.
 type SetMemory struct {
-	compared map[int]comparison // by position
-	avoid    []state.ServerID   // servers on which a rebuild has failed
+	compared map[int]comparison      // by position
+	avoid    []state.ServerID        // servers on which a rebuild has failed
+	twinned  *SetStep                // the TwinColumn that has succeeded, until its twins are on record
+	verified [erasure.MaxShards]bool // by position
+	Move     *Move                   // that the balance or an operator wants. Its number is a position
 }
 
 // A comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.
@@ -56,7 +66,19 @@ func (f *SetFacts) appearances() []appearance {
 
 // Note takes in the result of a step that was decided on some facts.
 func (m *SetMemory) Note(f *SetFacts, s *SetStep, status *wire.ColumnStatus, err error) {
+	if m.twinned != nil && s.Action >= RebuildColumn && s.Position == m.twinned.Position { // such a step may lead to the deletion of a twin
+		m.twinned = nil
+	}
+	if s.Action == RebuildColumn {
+		m.Move = nil
+	}
 	switch {
+	case s.Action == TwinColumn && err == nil:
+		m.twinned = s
+	case s.Action == TwinColumn:
+		m.avoid = s.twins.Members
+	case s.Action == VerifyVolume:
+		m.verified[s.Position] = err == nil
 	case s.Action == RebuildColumn && err != nil && slices.Contains(m.avoid, s.Server): // all places have failed, so they take turns
 		m.avoid = []state.ServerID{s.Server}
 	case s.Action == RebuildColumn && err != nil:
@@ -68,6 +90,9 @@ func (m *SetMemory) Note(f *SetFacts, s *SetStep, status *wire.ColumnStatus, err
 		m.compared[s.Position] = comparison{f.appearances(), f.Now, status.Covered}
 	}
 }
+
+// Avoids reports whether a new column has failed on a server.
+func (m *SetMemory) Avoids(server state.ServerID) bool { return slices.Contains(m.avoid, server) }
 
 func (f *SetFacts) find(position int, server state.ServerID, epoch uint64) *topology.Column {
 	for i := range f.Reports {
@@ -84,7 +109,11 @@ func (f *SetFacts) isAt(r *topology.Column, position int) bool {
 
 // Recorded returns the report of the column that is on record, or nil.
 func (f *SetFacts) Recorded(position int) *topology.Column {
-	return f.find(position, f.Set.Columns[position].Holder, f.Set.Columns[position].Epoch)
+	c := f.Set.Columns[position]
+	if r := f.find(position, c.Holder, c.Epoch); r != nil {
+		return r
+	}
+	return f.find(position, c.Holder, c.Promised+1) // it has just been reopened
 }
 
 // rebuilt returns the report of the column that is promised to follow the recorded column, or nil.
@@ -108,8 +137,13 @@ func (f *SetFacts) holder(position int) *Server { return f.Server(f.Set.Columns[
 const unwritable = wire.ReadOnlyDisk | wire.ReadOnlyFiles
 
 // condition calls a column damaged only if it takes no more writes. Any other column repairs its fragments by itself.
+// An ordinary volume has no report here, and the set never rebuilds it.
 func (f *SetFacts) condition(position int) condition {
 	switch on, r := f.holder(position), f.Recorded(position); {
+	case f.isOrdinary(position) && f.memberOf(position) != nil:
+		return unlisted
+	case f.isOrdinary(position):
+		return absent
 	case r != nil && r.Causes().Has(unwritable|wire.ReadOnlyAnyDamage):
 		return damaged
 	case r != nil:

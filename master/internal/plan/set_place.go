@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
+	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -177,6 +178,10 @@ func (f *SetFacts) excess(holders []state.ServerID) int {
 // placesFor returns the servers for the successor of a column that are equally good, apart from their space. With better, the set must then
 // keep the rule for machines, racks and data centers better than now.
 func (f *SetFacts) placesFor(position int, better bool) []*Server {
+	return f.placesAmong(f.Servers, position, better)
+}
+
+func (f *SetFacts) placesAmong(servers []*Server, position int, better bool) []*Server {
 	planned, own := f.Set.Holders(), f.Set.Columns[position]
 	for i, c := range f.Set.Columns {
 		if i != position {
@@ -207,7 +212,7 @@ func (f *SetFacts) placesFor(position int, better bool) []*Server {
 	}
 	bytes := max(f.ColumnBytes(), 1)
 	for _, inReserve := range []bool{false, true} { // a repair uses the reserve of a disk only if no other disk has space
-		places := slices.DeleteFunc(slices.Clone(f.Servers), func(s *Server) bool {
+		places := slices.DeleteFunc(slices.Clone(servers), func(s *Server) bool {
 			free := f.free(s)
 			lends := inReserve && f.needsSuccessor(position) && (free.Lends(bytes) || (s.Name == own.Holder || hasOlder(s)) && free.Passes(bytes))
 			return !free.Takes(bytes) && !lends || !suits(s)
@@ -219,6 +224,28 @@ func (f *SetFacts) placesFor(position int, better bool) []*Server {
 		}
 	}
 	return nil
+}
+
+// mayMove reports whether a column of a sound set may go to a server, although nothing forces it to.
+func (f *SetFacts) mayMove(position int, to *Server) bool {
+	return f.count(f.isSound) == len(f.Set.Columns) && to != f.holder(position) && f.placesAmong([]*Server{to}, position, false) != nil
+}
+
+// movedTo returns the server to which the balance or an operator moves a column, or nil.
+func (f *SetFacts) movedTo(position int) *Server {
+	if m := f.Memory.Move; m != nil && m.Number == position && f.mayMove(position, f.Server(m.To)) {
+		return f.Server(m.To)
+	}
+	return nil
+}
+
+// CheckMove returns nil if a move can begin, or is under way. Otherwise the error is ErrRefused.
+func (f *SetFacts) CheckMove(m Move) error {
+	if f.Set.Columns[m.Number].Target == m.To || !f.MustDissolve() && f.mayMove(m.Number, f.Server(m.To)) {
+		return nil
+	}
+	return fmt.Errorf("%w: volume %d can't move to %s now: all volumes of its stripes must be intact, and each needs a disk of its own with free space",
+		node.ErrRefused, f.Set.VolumeID(m.Number), f.Server(m.To).Address)
 }
 
 // needsSuccessor reports whether a column has to be rebuilt. A column that a move has left in the phase ColumnFormer takes no deletes.

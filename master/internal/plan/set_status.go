@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
@@ -18,6 +17,7 @@ func (d *setDecision) explain() {
 	_, d.Margin = d.survives()
 	for position, c := range d.Set.Columns {
 		switch {
+		case d.IsDissolved() && (!c.Ordinary || d.volumeAt(position).Removed): // no read needs it
 		case d.isWhole(position):
 			d.Unchecked = d.Unchecked || d.isUnchecked(position)
 		case c.Holder == "":
@@ -47,46 +47,55 @@ func (d *setDecision) explain() {
 	}
 }
 
-// countSet adds a set to the account. Columns do not follow the balance, so only their garbage and their repair change the free space.
+// countSet adds a set to the account. Its ordinary volumes count by themselves.
 func (u *future) countSet(f *SetFacts) {
-	var whole, garbage []space.Piece
+	var whole []space.Piece
+	var size, garbage uint64
 	for i := range f.Reports {
 		r := &f.Reports[i]
-		whole, garbage = append(whole, space.Piece{Server: r.Server, Bytes: r.SizeBytes}), append(garbage, space.Piece{Server: r.Server, Bytes: r.DeletedByteCount})
+		whole = append(whole, space.Piece{Server: r.Server, Bytes: r.SizeBytes})
+		size, garbage = size+r.SizeBytes, garbage+min(r.DeletedByteCount, r.SizeBytes)
 	}
 	leaves := func(position int) bool {
 		return f.condition(position) != intact || !u.account.Has(string(f.Set.Columns[position].Holder))
 	}
-	if u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
-		u.account.Rewrite(uint64(f.ColumnBytes())*uint64(f.Set.Scheme.Data), whole)
+	if f.Set.Scheme.Parity < f.Set.Placement.Copies()-1 {
+		u.shards, u.live = u.shards+int64(size), u.live+int64(f.DataBytes())
+	}
+	if f.MustDissolve() || u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
+		u.account.Rewrite(f.DataBytes(), whole)
 	} else {
-		u.account.Rewrite(0, garbage)
+		u.account.Keep(f.DataBytes(), garbage*uint64(f.Set.Scheme.Data)/uint64(max(len(whole), 1)), whole)
 	}
 }
 
 // rehearse places a column as if it had been rebuilt, and returns false if it has no place. A rehearsal owns the facts and their cluster.
 func (f *SetFacts) rehearse(position int) bool {
-	places, c := f.placesFor(position, false), f.Set.Columns[position]
-	if places == nil {
-		return false
+	places := f.placesFor(position, false)
+	if places != nil {
+		f.assume(position, places[0])
 	}
-	to := places[0]
+	return places != nil
+}
+
+func (f *SetFacts) assume(position int, to *Server) {
+	c := f.Set.Columns[position]
 	c.Target, to.FreeSlots, to.Free = to.Name, to.FreeSlots-1, to.Free.With(space.Claim{Takes: f.ColumnBytes()})
 	f.Set = f.Set.With(position, c)
-	return true
 }
 
 func (f *SetFacts) rehearseRepairs() {
 	for position := range f.Set.Columns {
-		if f.condition(position) >= damaged && !f.holder(position).Draining {
+		if !f.isOrdinary(position) && f.condition(position) >= damaged && !f.holder(position).Draining {
 			f.rehearse(position)
 		}
 	}
 }
 
-// drainSet is drain for a set. A set never gets a narrower scheme, but an empty set is deleted.
+// drainSet is drain for a set. An empty set is deleted.
 func (check *drainCheck) drainSet(f *SetFacts) {
 	empty := !f.holdsFragments() && f.count(f.isSound) > f.Set.Scheme.Parity
+	dissolves := f.MustDissolve()
 	for position := range f.Set.Columns {
 		on := f.holder(position)
 		if !on.Draining || on.Paused || empty {
@@ -95,7 +104,10 @@ func (check *drainCheck) drainSet(f *SetFacts) {
 		if check.volumes++; !slices.Contains(check.on, on.Address) {
 			check.on = append(check.on, on.Address)
 		}
-		if f.rehearse(position) {
+		if dissolves {
+			check.narrows[on.Name] = true
+		}
+		if dissolves || f.rehearse(position) {
 			continue
 		}
 		if check.homeless, check.failed[on.Name] = check.homeless+1, true; check.example == "" {
@@ -104,19 +116,12 @@ func (check *drainCheck) drainSet(f *SetFacts) {
 	}
 }
 
-// CheckPlacement returns ErrRefused if a set has stripes that do not survive what another placement survives.
-func (f *SetFacts) CheckPlacement(p blob.Placement) error {
-	if f.excessUnder(p, f.Set.Scheme, f.Set.Holders()) == 0 || !f.holdsFragments() && f.count(f.isReported) > 0 {
-		return nil
-	}
-	return fmt.Errorf("%w: large objects are stored in stripes of %s, such as in volume %d. These survive less than the replication %s, and can't "+
-		"be converted. Nothing was changed", node.ErrRefused, f.Set.Scheme, f.First, p)
-}
-
 // WhyNotLost returns nil if no stripe of a set can ever be read again. Otherwise it says what may still bring the stripes back.
 // brokenDisk is the kind of error for a disk that has to be given up first.
 func (f *SetFacts) WhyNotLost(brokenDisk error) error {
-	left := f.count(func(i int) bool { return f.isReported(i) || f.rebuilt(i) != nil || len(f.formers(i)) > 0 })
+	left := f.count(func(i int) bool {
+		return f.isOrdinary(i) && !f.volumeAt(i).Removed || f.isReported(i) || f.rebuilt(i) != nil || len(f.formers(i)) > 0
+	})
 	switch {
 	case f.Blind || f.Growing || f.Set.State == state.Creating:
 		return node.ErrCatchingUp

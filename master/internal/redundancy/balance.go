@@ -25,7 +25,7 @@ func (c *Controller) planBalance(servers *plan.Cluster) []plan.ShardMove {
 	for _, s := range servers.Rehearse().Servers {
 		lists[s.Name], s.Free = c.inventory.on(s.Name), s.Free.With(claims[string(s.Name)])
 	}
-	return servers.Balance(lists, func(id blob.VolumeID) *plan.Facts { f, _ := c.forRehearsal(servers, id); return f }, maxMoves)
+	return servers.Balance(lists, func(id blob.VolumeID) *plan.Facts { f, _ := c.forRehearsal(servers, id); return f }, c.Sets.forRehearsal(servers), maxMoves)
 }
 
 // ShardMoves returns that plan for an operator. It is empty if the masters follow it by themselves: two hands would move too much.
@@ -89,20 +89,37 @@ func (b *balancer) review() {
 
 // mark ends a round. A move that has become impossible loses its mark with the unit's next decision.
 func (b *balancer) mark(servers *plan.Cluster) {
+	view := b.c.term.Machine.View()
 	b.marked = slices.DeleteFunc(b.marked, func(m plan.ShardMove) bool {
+		if view.IsColumn(m.ID) {
+			return !b.c.Sets.isBusy(view.SetOf(m.ID).First)
+		}
 		u := b.c.units[m.ID]
 		return u == nil || u.memory.Move == nil && u.busy[ofShards] == 0
 	})
 	for len(b.planned) > 0 && !b.waits && !b.isOutdated(servers) && len(b.marked) < servers.MostExpanded() {
-		m, u := b.planned[0], b.c.unitOf(b.planned[0].ID)
-		if u.memory.Move != nil {
+		m := b.planned[0]
+		if !b.begin(view, m) {
 			return
 		}
-		u.memory.Move, b.planned, b.marked = &m.Move, b.planned[1:], append(b.marked, m)
-		if b.c.touch(m.ID); len(b.planned) == 0 {
+		if b.planned, b.marked = b.planned[1:], append(b.marked, m); len(b.planned) == 0 {
 			b.until = servers.Now.Add(2 * servers.Pulse) // the disks report their space first
 		}
 	}
+}
+
+// begin returns false if the volume or the set is busy with another move.
+func (b *balancer) begin(view *state.View, m plan.ShardMove) bool {
+	switch isColumn := view.IsColumn(m.ID); {
+	case isColumn && !b.c.Sets.isBusy(view.SetOf(m.ID).First):
+		b.c.Sets.mark(view.SetOf(m.ID).First, m.Move)
+	case !isColumn && b.c.unitOf(m.ID).memory.Move == nil:
+		b.c.unitOf(m.ID).memory.Move = &m.Move
+		b.c.touch(m.ID)
+	default:
+		return false
+	}
+	return true
 }
 
 func (b *balancer) leftBytes() (sum uint64) {

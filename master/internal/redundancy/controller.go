@@ -61,7 +61,8 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 	}
 	c.Freeing.touch = c.touch
 	c.Freeing.now, c.Drains.c, c.balancer.c = t.Now, c, c
-	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, last: &plan.Cluster{}}
+	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, begun: idSet{}, twinned: idSet{},
+		last: &plan.Cluster{}}
 	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}
 	c.Openings.creations.Jobs, c.Openings.probes.Jobs = &t.Jobs, &t.Jobs
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })

@@ -109,11 +109,7 @@ func (d *Drains) check(names []state.ServerID, begun bool) (failed map[state.Ser
 			units = append(units, f)
 		}
 	}
-	sets := slices.Collect(c.Sets.all(servers))
-	for _, f := range sets {
-		f.Claims = nil // as in forRehearsal
-	}
-	return servers.CheckDrain(units, sets, c.everything(servers), begun)
+	return servers.CheckDrain(units, c.Sets.forRehearsal(servers), c.everything(servers), begun)
 }
 
 var drainPaused = outage.Kind{Began: "the drain is paused", Over: "the drain is no longer paused"}
@@ -142,12 +138,13 @@ func (d *Drains) pauseOf(names []state.ServerID) string {
 
 // DrainReport is the progress of a drain.
 type DrainReport struct {
-	Server   string               `json:"server"`
-	Draining bool                 `json:"draining"`
-	Left     int                  `json:"left"`   // volumes of which it has a copy or a shard
-	Strays   int                  `json:"strays"` // orphan replicas, which are not moved
-	Moving   []Progress           `json:"moving"`
-	Stuck    []client.StuckVolume `json:"stuck"` // the first few volumes that can't leave now
+	Server     string               `json:"server"`
+	Draining   bool                 `json:"draining"`
+	Left       int                  `json:"left"`   // volumes of which it has a copy or a shard
+	Strays     int                  `json:"strays"` // orphan replicas, which are not moved
+	Moving     []Progress           `json:"moving"`
+	Stuck      []client.StuckVolume `json:"stuck"` // the first few volumes that can't leave now
+	Dissolving wire.Dissolving      `json:"dissolving,omitzero"`
 }
 
 // Report returns the progress of the drain of some servers.

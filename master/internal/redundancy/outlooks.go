@@ -134,7 +134,7 @@ func (c *Controller) Diagnose(id blob.VolumeID) (d wire.Diagnosis) {
 
 // Doing says what is being done about the members of a volume, "" if there is nothing to do.
 func (c *Controller) Doing(id blob.VolumeID) string {
-	if c.term.Machine.View().SetOf(id) != nil {
+	if c.term.Machine.View().IsColumn(id) {
 		_, doing := c.Sets.Diagnose(id)
 		return doing
 	}

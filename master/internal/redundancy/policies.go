@@ -51,12 +51,6 @@ func (c *Controller) SetPolicy(collection string, p state.Policy) error {
 	volumes := slices.DeleteFunc(slices.Collect(t.Machine.View().VolumesIn(collection)), func(v *state.Volume) bool {
 		return !node.Served(v) || v.Coding().Wish.Mode != state.Inherit
 	})
-	for set := range t.Machine.View().Sets() {
-		if p.Mode == state.Copies && set.Collection == collection {
-			return fmt.Errorf("%w: large objects of this collection are stored in stripes, which can't go back to copies. With the policy off, new "+
-				"objects are stored as copies", node.ErrRefused)
-		}
-	}
 	if p.Mode == state.Named {
 		if err := c.checkCollection(volumes, p); err != nil {
 			return err

@@ -69,14 +69,15 @@ func (c *Controller) Replicate(volumes []*state.Volume, p blob.Placement, dry bo
 	return sum, err
 }
 
-// CheckRaise is plan.Cluster.CheckRaise for a store that is to survive so many losses.
-func (c *Controller) CheckRaise(from, to blob.Placement, losses int) (moreBytes uint64, err error) {
+// CheckRaise is plan.Cluster.CheckRaise for a store that is to survive so many losses. The plan has the sets, and the bytes of all new parity.
+func (c *Controller) CheckRaise(from, to blob.Placement, losses int) (sum client.CopiesPlan, err error) {
 	servers := c.look()
 	servers.Flag, servers.Wide = c.term.ErasurePolicyFor(losses)
-	if err := c.Sets.CheckPlacement(to, func(s *state.Set) bool { return s.Placement == from }); err != nil {
-		return 0, err
+	sets, err := c.Sets.rehearsePlacement(servers, to, func(s *state.Set) bool { return s.Placement == from }, &sum)
+	if err == nil {
+		sum.CopyBytes, err = servers.CheckRaise(from, to, c.everything(servers), sets)
 	}
-	return servers.CheckRaise(from, to, c.everything(servers))
+	return sum, err
 }
 
 // checkVersions refuses a change while a running volume server is too old for it. Any server may get a copy.

@@ -13,8 +13,9 @@ import (
 	"weed/master/state"
 )
 
-// Diagnose says what is the matter with a set, and what is being done.
-func (s *Sets) Diagnose(first blob.VolumeID) (d wire.Diagnosis, doing string) {
+// Diagnose says what is the matter with the set of a column, and what is being done.
+func (s *Sets) Diagnose(id blob.VolumeID) (d wire.Diagnosis, doing string) {
+	first := cmp.Or(s.c.term.Machine.View().SetOf(id), &state.Set{First: id}).First
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	u := cmp.Or(s.units[first], &setUnit{})
@@ -23,6 +24,8 @@ func (s *Sets) Diagnose(first blob.VolumeID) (d wire.Diagnosis, doing string) {
 		doing = u.running[0].Doing
 	case stuck != "":
 		doing = "repair: not possible now: " + stuck
+	case u.outlook.Stage != plan.Stays:
+		doing = "dissolving: " + cmp.Or(u.stuck(wire.WorkEncoding), "waits for the encoding of other volumes")
 	case len(u.outlook.Steps) > 0:
 		doing = "repair: waits for its turn"
 	case len(u.outlook.Backlog) > 0 && u.outlook.Missing > 0:
@@ -57,7 +60,7 @@ func (s *Summary) countSet(u *setUnit) {
 	if s.Unchecked = s.Unchecked || u.outlook.Unchecked; u.outlook.Missing == 0 {
 		return
 	}
-	if s.Degraded, s.MissingShards = append(s.Degraded, u.first), s.MissingShards+u.outlook.Missing; u.outlook.Margin < 0 {
+	if s.Degraded, s.MissingShards = append(s.Degraded, u.first+blob.VolumeID(u.outlook.FirstColumn)), s.MissingShards+u.outlook.Missing; u.outlook.Margin < 0 {
 		s.Unreadable++
 	}
 }
@@ -65,20 +68,33 @@ func (s *Summary) countSet(u *setUnit) {
 // reportDrain adds the sets with a column on some servers to the progress of their drain. A column that has moved counts until it is deleted,
 // because it may have fragments that its successor lacks.
 func (s *Sets) reportDrain(names []state.ServerID, r *DrainReport, left idSet) {
-	for f := range s.all(nil) {
+	servers, isNamed := s.c.look(), func(name state.ServerID) bool { return slices.Contains(names, name) }
+	for _, name := range names { // for a dry run
+		servers.Server(name).Draining = true
+	}
+	for f := range s.all(servers) {
 		holders := f.Set.Holders()
+		if slices.ContainsFunc(holders, isNamed) {
+			f.CountDissolving(&r.Dissolving)
+		}
 		for i := range f.Reports {
 			if !f.Reports[i].Causes().Has(wire.ReadOnlyDisk) {
 				holders = append(holders, state.ServerID(f.Reports[i].Server))
 			}
 		}
-		left.put(f.First, slices.ContainsFunc(holders, func(name state.ServerID) bool { return slices.Contains(names, name) }))
+		if slices.ContainsFunc(holders, isNamed) { // an ordinary volume may have the same id
+			left.put(f.First, true)
+		}
 	}
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
 	for first, u := range s.units {
 		_, here := left[first]
-		if why := cmp.Or(s.c.Drains.pauseOf(names), u.stuck(wire.WorkDrain), u.stuck(wire.WorkRepair), u.outlook.Trouble.Reason); here && len(u.running) > 0 {
+		trouble := u.outlook.Trouble.Reason
+		if u.outlook.Stage != plan.Stays { // it needs no place for its lost columns
+			trouble = ""
+		}
+		if why := cmp.Or(s.c.Drains.pauseOf(names), u.stuck(wire.WorkDrain), u.stuck(wire.WorkEncoding), u.stuck(wire.WorkRepair), trouble); here && len(u.running) > 0 {
 			r.Moving = append(r.Moving, Progress{VolumeID: first, From: r.Server, Doing: u.running[0].Doing})
 		} else if here && why != "" {
 			r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(first), Reason: why})
@@ -89,20 +105,10 @@ func (s *Sets) reportDrain(names []state.ServerID, r *DrainReport, left idSet) {
 // admitVacuum returns ErrBusy for a column that is being replaced or compared. It needs Controller.mu.
 func (s *Sets) admitVacuum(set *state.Set, id blob.VolumeID) error {
 	position := int(id - set.First)
-	if set.Columns[position].Target != "" || slices.ContainsFunc(cmp.Or(s.units[set.First], &setUnit{}).running, func(step *plan.SetStep) bool {
+	if set.Columns[position].Target != "" || set.HasTwins(position) || slices.ContainsFunc(cmp.Or(s.units[set.First], &setUnit{}).running, func(step *plan.SetStep) bool {
 		return step.Need != nil && step.Position == position
 	}) {
 		return fmt.Errorf("volume %d %w: vacuum it again when its repair has ended", id, node.ErrBusy)
-	}
-	return nil
-}
-
-// CheckPlacement returns ErrRefused if one of the selected sets survives less than another placement. Sets are not converted.
-func (s *Sets) CheckPlacement(p blob.Placement, selects func(*state.Set) bool) error {
-	for f := range s.all(s.c.look()) {
-		if err := f.CheckPlacement(p); err != nil && f.Set.Placement != p && selects(f.Set) {
-			return err
-		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package redundancy
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,11 +21,20 @@ func (s *Sets) take(f *plan.SetFacts, step *plan.SetStep) (status wire.ColumnSta
 		err = s.confirm(f, step)
 	}
 	if err == nil && step.Record != nil {
-		_, err = s.write(step.Record)
+		if _, err = s.write(step.Record); len(step.Record.Twins.Members) > 0 { // their volume may be new
+			id := step.Record.VolumeID(step.Record.Twins.Position)
+			t.Records.Sync(id)
+			s.c.touch(id)
+			s.c.askForReports(step.Record.Twins.Members)
+		}
 	}
 	for i := 0; i < len(step.Orders) && err == nil; i++ {
+		sum := status.Sum
 		if status, err = s.send(&step.Orders[i], step.Work); err == nil && !s.c.askForReports([]state.ServerID{step.Orders[i].Server}) {
 			err = errors.New("the server does not report")
+		}
+		if err == nil && step.Orders[i].Step == wire.StepClone && status.Sum != sum {
+			err = errors.New("the new copies differ: run the same release on all volume servers")
 		}
 	}
 	if err == nil && step.Action == plan.RemoveSet {
@@ -53,7 +63,7 @@ func (s *Sets) confirm(f *plan.SetFacts, step *plan.SetStep) error {
 	}
 	s.c.mu.Lock()
 	now := s.examine(s.c.survey(), f.First)
-	due := now.Set == f.Set && slices.ContainsFunc(s.units[f.First].outlook.Steps, func(other plan.SetStep) bool { return other.SetAttempt == step.SetAttempt })
+	due := now.Set == f.Set && slices.ContainsFunc(cmp.Or(s.units[f.First], &setUnit{}).outlook.Steps, func(other plan.SetStep) bool { return other.SetAttempt == step.SetAttempt })
 	s.c.mu.Unlock()
 	if !due {
 		return errSkipped
@@ -78,7 +88,9 @@ func (s *Sets) send(o *plan.ColumnOrder, work wire.WorkKind) (wire.ColumnStatus,
 		case status.Error != "":
 			return status, errors.New(status.Error)
 		case !status.Running:
-			count(o.Bytes)
+			if o.Step == wire.StepRebuild { // the data of twins counts when it is encoded
+				count(o.Bytes)
+			}
 			return status, nil
 		case o.IsObsolete(t.Machine.View().SetOf(blob.VolumeID(o.ID))):
 			return status, errSkipped

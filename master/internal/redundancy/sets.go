@@ -15,6 +15,7 @@ import (
 	"weed/master/internal/node"
 	"weed/master/internal/plan"
 	"weed/master/state"
+	"weed/topology"
 )
 
 // Sets is the runner's part for sets. It shares the rounds and the capacity with the volumes. A set goes by the id of its first column.
@@ -23,10 +24,11 @@ type Sets struct {
 	news news
 
 	// Controller.mu guards these.
-	units    map[blob.VolumeID]*setUnit // that are not at rest
-	creating idSet                      // by this leader
-	last     *plan.Cluster              // of the last round
-	running  int                        // steps without a plan.Need
+	units          map[blob.VolumeID]*setUnit // that are not at rest
+	creating       idSet                      // by this leader
+	begun, twinned idSet                      // in these stages, or later
+	last           *plan.Cluster              // of the last round
+	running        int                        // steps without a plan.Need
 }
 
 // setUnit is what the runner keeps for a set that is not at rest.
@@ -44,11 +46,46 @@ func (s *Sets) gather(servers *plan.Cluster, first blob.VolumeID) *plan.SetFacts
 	// The record comes first. A column is recorded after its report, so it can't seem lost.
 	t := s.c.term
 	view := t.Machine.View()
-	f := &plan.SetFacts{Cluster: servers, First: first, Removed: view.Removed(first), Reports: t.Tree.Columns(first), Claims: t.Ledger.Sum()}
+	f := &plan.SetFacts{Cluster: servers, First: first, Reports: t.Tree.Columns(first), Claims: t.Ledger.Sum()}
 	if set := view.SetOf(first); set != nil && set.First == first {
 		f.Set = set
 	}
+	switch {
+	case f.Set != nil:
+		s.gatherVolumes(f, view, f.Set.Scheme.Data)
+	case len(f.Reports) > 0:
+		f.Removed = node.SetIsRemoved(view, f.Reports[0].Column)
+		s.gatherVolumes(f, view, int(f.Reports[0].Column.Data))
+	}
 	return f
+}
+
+// gatherVolumes adds what is ordinary under the ids of the data columns. It follows the reports of the columns, so a twin that is being
+// released is seen in one of its forms.
+func (s *Sets) gatherVolumes(f *plan.SetFacts, view *state.View, data int) {
+	tree := s.c.term.Tree
+	for position := range data {
+		id := f.First + blob.VolumeID(position)
+		record, _ := view.Volume(id)
+		orphans := tree.Strays(id)
+		if record == nil && len(orphans) == 0 && !view.Removed(id) {
+			continue
+		}
+		v := &plan.Facts{Cluster: f.Cluster, ID: id, Volume: record, Removed: view.Removed(id), Orphans: orphans, Older: tree.TroubleOf(id) == topology.Older}
+		if s.c.gatherPieces(v); f.Volumes == nil {
+			f.Volumes = map[int]*plan.Facts{}
+		}
+		f.Volumes[position] = v
+	}
+}
+
+// forRehearsal returns the facts of all sets without the claims of running jobs, as Controller.forRehearsal does.
+func (s *Sets) forRehearsal(servers *plan.Cluster) []*plan.SetFacts {
+	sets := slices.Collect(s.all(servers))
+	for _, f := range sets {
+		f.Claims = nil
+	}
+	return sets
 }
 
 // all yields the facts of the sets in use.
@@ -94,6 +131,7 @@ func (s *Sets) review(servers *plan.Cluster, due idSet, pulse bool) (ready []*se
 		t.Tree.WalkColumns(func(info *wire.VolumeInfo) { due.put(blob.VolumeID(info.Column.First), true) })
 	}
 	s.last = servers
+	maps.Copy(due, s.begun) // they wait for their volumes, and for the encoder
 	for first := range due {
 		s.examine(servers, first)
 	}
@@ -116,25 +154,45 @@ func (s *Sets) examine(servers *plan.Cluster, first blob.VolumeID) *plan.SetFact
 	}
 	f.Memory = u.memory
 	for _, step := range u.running { // a rebuild must not find its own claim in its way
-		if step.Action == plan.RebuildColumn {
+		for server, claim := range step.Claims() {
 			f.Claims = maps.Clone(f.Claims)
-			f.Claims.Add(string(step.Server), space.Claim{}.Minus(claimOf(step)))
+			f.Claims.Add(server, space.Claim{}.Minus(claim))
 		}
+		f.Twinning = f.Twinning || step.Action == plan.TwinColumn
 	}
+	s.setStage(first, plan.Stays)
+	f.Begun, f.Expanded = len(s.begun), len(s.c.expanded)+len(s.twinned)
 	u.outlook = plan.DecideSet(f)
 	// A server that has left since the survey would seem to have lost its column.
 	if f.Set != nil && slices.ContainsFunc(f.Set.Columns, func(c state.Column) bool { return f.Server(c.Holder).Up != s.c.term.Tree.Serves(string(c.Holder)) }) {
 		u.outlook.Steps = nil
 	}
-	for _, step := range u.outlook.Steps {
-		if u.rests[step.SetAttempt].failures >= stuckFailures && step.Action != plan.DiscardColumn {
+	steps := slices.Clone(u.outlook.Steps)
+	for _, step := range u.running { // the planner does not repeat such a step while it runs
+		if step.Action == plan.TwinColumn {
+			steps = append(steps, *step)
+		}
+	}
+	for _, step := range steps {
+		if step.Work != wire.WorkBalance && u.rests[step.SetAttempt].failures >= stuckFailures && step.Action != plan.DiscardColumn {
 			u.outlook.Backlog = append(u.outlook.Backlog, plan.Backlog{Kind: cmp.Or(step.Work, wire.WorkRepair), Stuck: u.failure + ". Check that server and its disk"})
 		}
+	}
+	if u.stuck(wire.WorkEncoding) == "" { // other sets go on meanwhile
+		s.setStage(first, u.outlook.Stage)
+	}
+	if !u.outlook.Moves && len(u.running)+len(u.outlook.Steps) == 0 {
+		u.memory.Move = nil
 	}
 	if s.units[first] = u; u.outlook.IsAtRest() && len(u.running) == 0 {
 		delete(s.units, first)
 	}
 	return f
+}
+
+func (s *Sets) setStage(first blob.VolumeID, stage plan.Stage) {
+	s.begun.put(first, stage >= plan.Begun)
+	s.twinned.put(first, stage >= plan.Twinned)
 }
 
 func (s *Sets) admits(servers *plan.Cluster, u *setUnit, step *plan.SetStep) bool {
@@ -160,10 +218,6 @@ func (s *Sets) advance(servers *plan.Cluster, ready []*setUnit, margin int64) []
 	return ready
 }
 
-func claimOf(rebuild *plan.SetStep) space.Claim {
-	return space.Claim{Takes: int64(rebuild.Orders[len(rebuild.Orders)-1].Bytes)}
-}
-
 // start takes a step in the background.
 func (s *Sets) start(u *setUnit, f *plan.SetFacts, step *plan.SetStep) {
 	t, id, release := s.c.term, f.First+blob.VolumeID(step.Position), func() { s.running-- }
@@ -172,14 +226,18 @@ func (s *Sets) start(u *setUnit, f *plan.SetFacts, step *plan.SetStep) {
 	} else {
 		s.running++
 	}
-	if step.Action == plan.RebuildColumn {
-		t.Ledger.Set(space.Coding, id, space.Claims{string(step.Server): claimOf(step)})
+	claims := step.Claims()
+	if claims != nil {
+		t.Ledger.Set(space.Coding, id, claims)
+	}
+	if step.Action == plan.TwinColumn {
+		s.setStage(u.first, plan.Twinned)
 	}
 	t.Jobs.Start(func() {
 		status, err := s.take(f, step)
 		s.c.mu.Lock()
 		defer s.c.mu.Unlock()
-		if release(); step.Action == plan.RebuildColumn {
+		if release(); claims != nil {
 			t.Ledger.Set(space.Coding, id, nil)
 		}
 		u.running = slices.DeleteFunc(u.running, func(other *plan.SetStep) bool { return other == step })

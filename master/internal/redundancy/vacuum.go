@@ -37,7 +37,7 @@ func (c *Controller) Vacuum(at compaction.Volume) error {
 func (c *Controller) admitVacuum(id blob.VolumeID) (end func(error), err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if set := c.term.Machine.View().SetOf(id); set != nil {
+	if set := c.term.Machine.View().SetOf(id); set != nil && !set.Columns[id-set.First].Ordinary {
 		return func(error) {}, c.Sets.admitVacuum(set, id)
 	}
 	defer c.touch(id)

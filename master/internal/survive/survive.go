@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/async"
@@ -96,10 +97,10 @@ func (c *Controller) set(losses int, dry bool) (wire.SurvivePlan, error) {
 	next := state.Survive{Losses: losses}
 	if former := t.PlacementFor(before.Losses); former != to {
 		next.Changing, next.Former = true, former
-		var parityBytes uint64
+		var parity client.CopiesPlan
 		if losses > before.Losses {
 			var err error
-			if parityBytes, err = c.runner.CheckRaise(former, to, losses); err != nil {
+			if parity, err = c.runner.CheckRaise(former, to, losses); err != nil {
 				return plan, err
 			}
 		}
@@ -107,7 +108,8 @@ func (c *Controller) set(losses int, dry bool) (wire.SurvivePlan, error) {
 		if err != nil {
 			return plan, c.withAdvice(err, losses)
 		}
-		plan.Volumes, plan.CopyBytes, plan.FreeBytes = copies.Volumes, copies.CopyBytes+parityBytes, copies.FreeBytes
+		plan.Volumes, plan.CopyBytes, plan.FreeBytes = copies.Volumes+parity.Volumes, copies.CopyBytes+parity.CopyBytes, copies.FreeBytes
+		plan.Dissolving = parity.Dissolving
 	}
 	if dry {
 		return plan, nil
@@ -174,6 +176,10 @@ func (c *Controller) changeVolumes() error {
 		}
 	}
 	to := t.PlacementFor(record.Losses)
+	// The sets come first, because they pass their replication on to the volumes into which they dissolve.
+	if err := c.runner.Sets.SetPlacement(to, func(s *state.Set) bool { return s.Placement == record.Former }); err != nil {
+		return err
+	}
 	if volumes := c.volumesWith(record.Former, to); len(volumes) > 0 && record.Former != to {
 		_, err := c.runner.Replicate(volumes, to, false)
 		return err

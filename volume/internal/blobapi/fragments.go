@@ -34,6 +34,10 @@ func admitFragment(ctx *fasthttp.RequestCtx, v *replica.Volume, op stripe.Operat
 	case v == nil:
 		return stripe.ErrOtherColumn
 	}
+	// A reopening raises the epochs before the masters record them. The log stays the same, so reads go on.
+	if c := v.ColumnState(); op == stripe.Read && c != nil && epoch >= c.Epoch && epoch <= c.Reopened {
+		return nil
+	}
 	return stripe.Admit(v.Column(), epoch, op)
 }
 

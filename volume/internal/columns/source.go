@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,12 +37,12 @@ func (w *Worker) find(name Name) (*replica.Volume, error) {
 
 // Keys serves wire.PathColumnKeys.
 func (w *Worker) Keys(name Name, after, until uint64) (wire.ColumnKeys, error) {
-	v, err := w.find(name)
+	v, err := w.findSource(name)
 	if err != nil {
 		return wire.ColumnKeys{}, err
 	}
 	// The state is read first. A column that is closed in it has all its puts in the index, and so has a key that is no longer skipped.
-	state := v.ColumnState()
+	state := cmp.Or(v.ColumnState(), &erasure.ColumnState{})
 	page := wire.ColumnKeys{Phase: stripe.Describe(state).Phase, Unsure: state.Unsure || hasLostKeys(v)}
 	for key, at := range v.Keys(blob.Key(after), blob.Key(until)) {
 		page.Keys, page.Places, page.Sizes = append(page.Keys, uint64(key)), append(page.Places, at.Offset), append(page.Sizes, uint32(at.Size))
@@ -66,12 +67,13 @@ func hasLostKeys(v *replica.Volume) bool { return v.LostEnd() || v.HasGaps() }
 
 // Open serves wire.PathColumnFragment. Errors: stripe.ErrOtherColumn, stripe.ErrGone, erasure.ErrDamaged, or the disk's.
 func (w *Worker) Open(ctx context.Context, name Name, key blob.Key, class iosched.Class, inRuns bool) (*storage.Blob, error) {
-	v, err := w.find(name)
+	v, err := w.findSource(name)
 	if err != nil {
 		return nil, err
 	}
 	size, _ := v.SizeOf(key)
-	if offset, live := v.OffsetOf(key); live && inRuns {
+	_, coded := v.Coding() // its records are on other disks
+	if offset, live := v.OffsetOf(key); live && inRuns && !coded {
 		err = w.runs.load(ctx, v, offset, int64(size), class)
 	} else if live {
 		err = w.node.Turn(ctx, v.Directory(), class, int(size))
@@ -83,6 +85,7 @@ func (w *Worker) Open(ctx context.Context, name Name, key blob.Key, class iosche
 	switch {
 	case errors.Is(err, storage.ErrNotFound):
 		return nil, stripe.ErrGone
+	case err == nil && name.Epoch == 0: // an ordinary volume does not know its set, so only the job checks the pair
 	case err == nil:
 		err = stripe.CheckFragment(v.Column(), blob.FileID{Volume: name.ID, Key: key}, b.Pairs, int(b.DataSize()), b.Checksum)
 	case !errors.Is(err, storage.ErrCorrupt):

@@ -107,7 +107,7 @@ func (w *Worker) due() (all []*replica.Volume) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for v, s := range w.states {
-		if now, _ := w.node.Store.Volume(v.ID()); now != v {
+		if now, _ := w.node.Store.Volume(v.ID()); now != v || v.ColumnState() == nil {
 			delete(w.states, v)
 		} else if !s.tending && v.Unwritable() == nil && (len(s.suspects) > 0 || s.needsComparison(v)) {
 			s.tending, all = true, append(all, v)
@@ -117,7 +117,8 @@ func (w *Worker) due() (all []*replica.Volume) {
 }
 
 func (s *state) needsComparison(v *replica.Volume) bool {
-	return (!s.compared || s.lacking > 0 || len(v.ColumnState().Skipped) > 0) && !time.Now().Before(s.retryAt)
+	c := v.ColumnState()
+	return c != nil && (!s.compared || s.lacking > 0 || len(c.Skipped) > 0) && !time.Now().Before(s.retryAt)
 }
 
 func (w *Worker) tend(ctx context.Context, v *replica.Volume) {

@@ -51,25 +51,32 @@ func NewWorker(node *core.Node, runner *steps.Runner, damage Damage, pulse time.
 
 // Request serves wire.PathColumn.
 func (w *Worker) Request(command wire.ColumnCommand) wire.ColumnStatus {
-	status := steps.Request(w.runner, command, func(ctx context.Context, step *steps.Step) ([]wire.ColumnSource, error) {
+	status := steps.Request(w.runner, command, func(ctx context.Context, step *steps.Step) (wire.ColumnStatus, error) {
 		defer w.node.Changed()
 		return w.run(ctx, step, &command)
 	})
-	return wire.ColumnStatus{Running: status.Running, Bytes: status.Bytes, Error: status.Error, Covered: status.Result}
+	return wire.ColumnStatus{Running: status.Running, Bytes: status.Bytes, Error: status.Error, Covered: status.Result.Covered, Sum: status.Result.Sum}
 }
 
-func (w *Worker) run(ctx context.Context, step *steps.Step, c *wire.ColumnCommand) (covered []wire.ColumnSource, err error) {
+func (w *Worker) run(ctx context.Context, step *steps.Step, c *wire.ColumnCommand) (status wire.ColumnStatus, err error) {
 	name := nameOf(blob.VolumeID(c.ID), c.Column)
 	r := &reader{w: w, ctx: ctx, column: c.Column, advance: step.Advance,
 		address: func(server string) string { return w.node.AddressOf(replication.Server(server)) }}
 	r.class, _ = iosched.ParseClass(c.Class)
 	switch c.Step {
 	case wire.StepClose:
-		return nil, w.close(name, c.Column.Phase)
+		return status, w.close(name, c.Column.Phase)
 	case wire.StepDiscard:
-		return nil, w.discard(name)
-	case wire.StepRebuild:
-		return nil, step.InBulk(func() error { return w.rebuild(r, c) })
+		return status, w.discard(name)
+	case wire.StepReopen:
+		return status, w.reopen(name, c.Next)
+	case wire.StepRelease:
+		return status, w.release(name, c.Twins.Members)
+	case wire.StepVerify:
+		return status, step.InBulk(func() error { return w.verify(r, c) })
+	case wire.StepRebuild, wire.StepTwin, wire.StepClone:
+		err = step.InBulk(func() error { return w.rebuild(r, c, &status) })
+		return status, err
 	case wire.StepComplete:
 		err = step.InBulk(func() error {
 			v, err := w.find(name)
@@ -77,12 +84,12 @@ func (w *Worker) run(ctx context.Context, step *steps.Step, c *wire.ColumnComman
 				return err
 			}
 			result, err := w.complete(v, r.jobFor(v, c.Sources), r)
-			covered = result.Covered
+			status.Covered = result.Covered
 			return err
 		})
-		return covered, err
+		return status, err
 	}
-	return nil, fmt.Errorf("the step %.40q is unknown here: upgrade this server", c.Step)
+	return status, fmt.Errorf("the step %.40q is unknown here: upgrade this server", c.Step)
 }
 
 func (w *Worker) close(name Name, phase wire.ColumnPhase) error {
@@ -94,6 +101,14 @@ func (w *Worker) close(name Name, phase wire.ColumnPhase) error {
 		return err
 	}
 	return v.Advance(phase)
+}
+
+func (w *Worker) reopen(name Name, next uint64) error {
+	v, err := w.find(name)
+	if err != nil {
+		return err
+	}
+	return v.ReopenColumn(name.Epoch, next)
 }
 
 func (w *Worker) discard(name Name) error {
