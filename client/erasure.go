@@ -25,6 +25,22 @@ type ErasureStatus struct {
 	Collections  map[string]string `json:"collections"`    // policies by collection
 	Volumes      []ErasureVolume   `json:"volumes"`        // those that are coded, or that a policy or a wish concerns
 	Next         uint32            `json:"next,omitempty"` // the id at which the list goes on, 0 at its end
+	Sets         []ErasureSet      `json:"sets,omitempty"`
+}
+
+// ErasureSet is how the volumes stand that hold the stripes of large objects together.
+type ErasureSet struct {
+	VolumeID    uint32 `json:"volumeId"` // the first of their consecutive ids
+	Volumes     int    `json:"volumes"`
+	Intact      int    `json:"intact"` // among Volumes
+	Collection  string `json:"collection"`
+	Size        uint64 `json:"size"`  // of the live data, in bytes
+	State       string `json:"state"` // open, closed or dissolving
+	Scheme      string `json:"scheme"`
+	Replication string `json:"replication"` // that the operator has asked for
+	Margin      int    `json:"margin"`      // as for an ErasureVolume
+	Doing       string `json:"doing,omitempty"`
+	Reason      string `json:"reason,omitempty"` // why it is degraded
 }
 
 // ErasureVolume is how the erasure coding of one volume stands.
@@ -102,6 +118,7 @@ func (c *Client) AttachErasure(ctx context.Context, volumes []Volume) error {
 // ErrUnavailable.
 func (c *Client) Erasure(ctx context.Context, id uint32) (ErasureStatus, error) {
 	var all []ErasureVolume
+	var sets []ErasureSet
 	query := ""
 	if id != 0 {
 		query = fmt.Sprint("?volumeId=", id)
@@ -111,8 +128,8 @@ func (c *Client) Erasure(ctx context.Context, id uint32) (ErasureStatus, error) 
 		if err := c.askMaster(ctx, "/vol/erasure"+query, &status); err != nil {
 			return ErasureStatus{}, fmt.Errorf("get the status of erasure coding: %w", err)
 		}
-		if all = append(all, status.Volumes...); status.Next == 0 {
-			status.Volumes = append(status.Volumes[:0], all...)
+		if all, sets = append(all, status.Volumes...), append(sets, status.Sets...); status.Next == 0 {
+			status.Volumes, status.Sets = append(status.Volumes[:0], all...), sets
 			return status, nil
 		}
 		query = fmt.Sprint("?from=", status.Next)

@@ -36,6 +36,9 @@ func (v *volumeServer) columnStep(body []byte) (status wire.ColumnStatus) {
 	case c.Step == wire.StepClose:
 		info.Column.Phase = max(info.Column.Phase, c.Column.Phase)
 		v.volumes[c.ID] = info
+	case c.Step == wire.StepReopen:
+		info.Column.Phase, info.Column.Epoch = wire.ColumnOpen, c.Next
+		v.volumes[c.ID] = info
 	case c.Step == wire.StepDiscard:
 		delete(v.volumes, c.ID)
 	case !v.stuck:
@@ -238,12 +241,11 @@ func TestDrainMovesColumns(t *testing.T) {
 	s := startStriped(t, 3, 2)
 	s.fill()
 	s.expect("4+2 that survives a machine", s.setOf(1).Scheme.String() == "4+2" && len(s.survival().Machines) == 2)
-	s.post("/vol/copies?replication=002").want(t, 409, "survive less than the replication 002")
+	s.post("/vol/copies?replication=002").want(t, 409, "no scheme for the replication 002")
 	s.post("/vol/copies?replication=002&from=000").want(t, 200, "")
-	s.post("/vol/erasure/set?collection=c&policy=copies").want(t, 409, "policy off")
 	leaving := s.disks[0]
 	s.addDisk(s.disks[slices.IndexFunc(s.disks, func(v *volumeServer) bool { return v.hb.Machine != leaving.hb.Machine })].hb.Machine)
-	s.post("/server/drain?server="+leaving.url).want(t, 409, "stripes of 4+2 need 6 disks")
+	s.post("/server/drain/check?server="+leaving.url).want(t, 409, "need a narrower scheme") // these disks report no space
 	fresh := s.addDisk(leaving.hb.Machine)
 	s.post("/server/drain?server="+leaving.url).want(t, 200, `"left":1`)
 	s.pulses(5, s.disks...)

@@ -296,13 +296,26 @@ func (c *diskForget) Run(ctx context.Context, e *Env) error {
 	if d.Use == wire.DiskDrained {
 		plan = fmt.Sprintf("%s on %s is drained, so nothing is lost. The server no longer uses it", c.dir, c.server)
 	}
-	if d.Volumes > 0 && d.IsBroken() {
-		plan += fmt.Sprintf(": it serves the only copy of %s, which %s may still save", count(d.Volumes, "volume"), e.advice.Name("disk.drain"))
+	if only := d.Volumes - c.computable(ctx, e, d.Dir); only > 0 && d.IsBroken() {
+		plan += fmt.Sprintf(": it serves the only copy of %s, which %s may still save", count(only, "volume"), e.advice.Name("disk.drain"))
 	}
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}
 	return c.send(ctx, e, wire.DiskCommand{Op: wire.DiskForget}, "%s on %s is given up.\n")
+}
+
+// computable counts the columns on the disk that other disks can rebuild.
+func (c *diskForget) computable(ctx context.Context, e *Env, dir string) (columns int) {
+	o, _ := e.Client.Overview(ctx) // without it the question warns of each volume
+	for i := range o.Servers {
+		for _, d := range o.Servers[i].Disks {
+			if o.Servers[i].Address == c.server && d.Dir == dir {
+				columns += d.Computable
+			}
+		}
+	}
+	return columns
 }
 
 type volumeForget struct {

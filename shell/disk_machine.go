@@ -2,6 +2,7 @@ package shell
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -73,7 +74,7 @@ func (c *diskReplace) startRebuild(ctx context.Context, e *Env) error {
 	case err != nil:
 		return fmt.Errorf("the disk is in service, but the rebuild was not started: %w. %s starts it", explain(oldMaster(err)), e.advice.Name("volume.replicate"))
 	case c.wait:
-		return awaitRebuild(ctx, e)
+		return c.awaitRebuild(ctx, e)
 	case backlog.Left > 0:
 		fmt.Fprintf(e.Err, "The rebuild of %s has started. weed status shows how far it is.\n", count(backlog.Left, "volume"))
 	}
@@ -81,14 +82,21 @@ func (c *diskReplace) startRebuild(ctx context.Context, e *Env) error {
 }
 
 // awaitRebuild waits for the copies and shards, and then for the masters and the metadata.
-func awaitRebuild(ctx context.Context, e *Env) error {
+func (c *diskReplace) awaitRebuild(ctx context.Context, e *Env) error {
 	quiet := *e
 	quiet.Out = io.Discard
-	if err := new(volumeReplicate).Run(ctx, &quiet); err != nil {
+	err := new(volumeReplicate).Run(ctx, &quiet)
+	if errors.Is(err, errNoProgress) {
+		if others := c.othersToReplace(ctx, e); len(others) > 0 {
+			fmt.Fprintf(e.Err, "The rebuild of %s has ended. The store stays degraded until you also replace %s.\n", c.dir, strings.Join(others, " and "))
+			return nil
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("the disk is in service, but the rebuild has not ended: %w. weed check shows whether data is lost", err)
 	}
 	idle, before := 0, ""
-	err := e.poll(ctx, func() (progress string, done bool, err error) {
+	err = e.poll(ctx, func() (progress string, done bool, err error) {
 		s, err := takeSurvey(ctx, e)
 		i := slices.IndexFunc(s.problems, func(p problems.Problem) bool { return p.Unsafe && !lacksOnlySpace(s.problems, p) })
 		switch {
@@ -111,6 +119,28 @@ func awaitRebuild(ctx context.Context, e *Env) error {
 		fmt.Fprintln(e.Err, "The rebuild has ended: the store has all its copies again.")
 	}
 	return err
+}
+
+// othersToReplace returns the other disks that are out of service, if they alone explain what the data lacks.
+func (c *diskReplace) othersToReplace(ctx context.Context, e *Env) (others []string) {
+	list, listErr := e.disks(ctx)
+	o, err := e.Client.Overview(ctx)
+	if err != nil || listErr != nil || o.Survival == nil || o.Survival.Partial || o.Survival.Unreadable > 0 {
+		return nil
+	}
+	for _, d := range list.Disks {
+		switch {
+		case !d.IsBroken() && d.Use != wire.DiskForgotten:
+		case d.Server == c.server:
+			return nil
+		case !slices.Contains(others, d.Dir+" on "+d.Server):
+			others = append(others, d.Dir+" on "+d.Server)
+		}
+	}
+	if margin := slices.IndexFunc(o.Survival.Disks, func(volumes int) bool { return volumes > 0 }); margin+len(others) < o.Survive.Losses {
+		return nil
+	}
+	return others
 }
 
 // lacksOnlySpace reports whether a problem follows from full disks. No rebuild ends such a problem.

@@ -58,18 +58,19 @@ func (c *serverDrain) Run(ctx context.Context, e *Env) (err error) {
 			if c.undo {
 				fmt.Fprintf(w, "%s is used again.\n", c.server)
 			} else {
-				fmt.Fprintf(w, "%s has copies or shards of %s, and all of them fit elsewhere. Nothing was changed.\n", c.server, count(d.Left, "volume"))
+				fmt.Fprintf(w, "%s has copies or shards of %s, and all of them fit elsewhere%s. Nothing was changed.\n", c.server, count(d.Left, "volume"),
+					dissolvingText(d.Dissolving, "would"))
 			}
 		})
 	}
 	var d client.Drain
 	idle := 0
 	err = e.poll(ctx, func() (progress string, done bool, err error) {
-		before := d.Left
+		before := d
 		if d, err = e.Client.Drain(ctx, order); err != nil {
 			return "", false, err
 		}
-		if idle++; len(d.Moving) > 0 || d.Left != before {
+		if idle++; len(d.Moving) > 0 || d.Left != before.Left || d.Dissolving != before.Dissolving {
 			idle = 0
 		}
 		if idle >= idlePolls {
@@ -100,6 +101,9 @@ func drainProgress(d *client.Drain) string {
 	slices.SortFunc(moving, naturally)
 	moving = slices.Compact(moving) // a volume's copy and its shard may move at once
 	text := count(d.Left, "volume") + " left"
+	if d.Dissolving.Bytes > 0 {
+		text += ", " + size(d.Dissolving.Bytes) + " of stripes to dissolve"
+	}
 	if len(moving) > 0 {
 		text += ", moving " + strings.Join(moving, " ")
 	}

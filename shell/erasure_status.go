@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/text/amount"
+	"weed/internal/wire"
 )
 
 type erasureStatus struct {
@@ -50,6 +52,7 @@ func erasureOf(ctx context.Context, e *Env, ids ...uint32) (all client.ErasureSt
 			return all, oldMaster(err)
 		}
 		one.Volumes = append(all.Volumes, one.Volumes...)
+		one.Sets = slices.CompactFunc(append(all.Sets, one.Sets...), func(a, b client.ErasureSet) bool { return a.VolumeID == b.VolumeID })
 		all = one
 	}
 	return all, nil
@@ -62,6 +65,7 @@ func (c *erasureStatus) Run(ctx context.Context, e *Env) error {
 	}
 	if c.collection != notGiven {
 		status.Volumes = slices.DeleteFunc(status.Volumes, func(v client.ErasureVolume) bool { return v.Collection != c.collection })
+		status.Sets = slices.DeleteFunc(status.Sets, func(s client.ErasureSet) bool { return s.Collection != c.collection })
 		maps.DeleteFunc(status.Collections, func(name, _ string) bool { return name != c.collection })
 	}
 	servers, err := e.Client.AllServers(ctx)
@@ -96,9 +100,9 @@ func (r *erasureReport) write(w io.Writer, withShards bool) {
 	for _, name := range slices.Sorted(maps.Keys(r.Collections)) {
 		fmt.Fprintf(w, "Policy of %s: %s.\n", collectionName(name), r.Collections[name])
 	}
-	if len(r.Volumes) == 0 {
+	if len(r.Volumes)+len(r.Sets) == 0 {
 		fmt.Fprintln(w, "No volume is erasure-coded, or has a policy that asks for it.")
-	} else {
+	} else if len(r.Volumes) > 0 {
 		t := newTable(">VOLUME", "COLLECTION", ">SIZE", "POLICY", "STATE", "SCHEME", ">SHARDS", ">MARGIN", "STEP")
 		for i := range r.Volumes {
 			v := &r.Volumes[i]
@@ -110,6 +114,7 @@ func (r *erasureReport) write(w io.Writer, withShards bool) {
 		writeShards(w, r.Volumes)
 	}
 	var notes volumeNotes
+	writeSets(w, r.Sets, &notes)
 	for i := range r.Volumes {
 		v := &r.Volumes[i]
 		if notes.add(v.Reason, v.VolumeID); v.Failure != "" {
@@ -119,6 +124,29 @@ func (r *erasureReport) write(w io.Writer, withShards bool) {
 	if notes.write(w); len(r.Down) > 0 {
 		fmt.Fprintf(w, "Volume servers that are down: %s.\n", strings.Join(r.Down, " "))
 	}
+}
+
+func writeSets(w io.Writer, sets []client.ErasureSet, notes *volumeNotes) {
+	if len(sets) == 0 {
+		return
+	}
+	fmt.Fprintln(w, "\nLarge objects are erasure-coded as stripes, in these sets of volumes:")
+	t := newTable(">VOLUMES", "COLLECTION", ">SIZE", "STATE", "SCHEME", ">INTACT", ">MARGIN", "STEP")
+	for _, s := range sets {
+		t.add(fmt.Sprintf("%d-%d", s.VolumeID, s.VolumeID+uint32(s.Volumes)-1), s.Collection, size(s.Size), s.State, s.Scheme,
+			fmt.Sprintf("%d/%d", s.Intact, s.Volumes), s.Margin, s.Doing)
+		notes.add(s.Reason, s.VolumeID)
+	}
+	t.write(w)
+}
+
+// dissolvingText returns sentences that follow another sentence, without the last dot. It is empty if nothing dissolves.
+func dissolvingText(d wire.Dissolving, will string) string {
+	if d.Sets == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". %s of stripes %s dissolve: %s of large objects %s be stored again, which takes about %s on busy spinning disks",
+		count(d.Sets, "set"), will, size(d.Bytes), will, amount.Age(time.Duration(d.Seconds)*time.Second))
 }
 
 func writeShards(w io.Writer, volumes []client.ErasureVolume) {

@@ -123,8 +123,10 @@ func (c *volumeCopies) describe(plan *client.CopiesPlan, will string) string {
 	if plan.Weakened > 0 {
 		text += fmt.Sprintf(". %s %s survive fewer failures than now", count(plan.Weakened, "volume"), will)
 	}
-	return text
+	return text + dissolvingText(plan.Dissolving, will)
 }
+
+var errNoProgress = errors.New("there is no progress, and the masters keep trying")
 
 // awaitBacklog calls ask until nothing is left, and shows the progress. It gives up when nothing has moved for a while.
 func (e *Env) awaitBacklog(ctx context.Context, ask func() (client.Backlog, error)) error {
@@ -139,7 +141,7 @@ func (e *Env) awaitBacklog(ctx context.Context, ask func() (client.Backlog, erro
 		}
 		left, progress = b.Left, backlogProgress(&b)
 		if idle >= idlePolls {
-			return "", false, errors.New("there is no progress, and the masters keep trying; " + progress)
+			return "", false, fmt.Errorf("%w; %s", errNoProgress, progress)
 		}
 		return progress, b.Left == 0, nil
 	})
@@ -149,6 +151,10 @@ func backlogProgress(b *client.Backlog) string {
 	text := count(b.Left, "volume") + " left"
 	var copying []string
 	for _, c := range b.Copying {
+		if c.To == "" && c.Of == 0 { // a set of stripes
+			copying = append(copying, fmt.Sprint(c.VolumeID))
+			continue
+		}
 		copying = append(copying, fmt.Sprintf("%d to %s (%d%%)", c.VolumeID, c.To, 100*c.Bytes/max(c.Of, 1)))
 	}
 	if len(copying) > 0 {

@@ -72,5 +72,5 @@ func describeSurvive(plan *wire.SurvivePlan, will string) string {
 	if plan.Volumes > 0 {
 		text += fmt.Sprintf(". %s %s change: %s to copy, %s to delete", count(plan.Volumes, "volume"), will, size(plan.CopyBytes), size(plan.FreeBytes))
 	}
-	return text
+	return text + dissolvingText(plan.Dissolving, will)
 }

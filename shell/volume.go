@@ -121,6 +121,14 @@ func wanted(v *client.Volume) int {
 	return placement.Copies()
 }
 
+// replicationOf returns the scheme for a column, whose one copy says nothing about what it survives.
+func replicationOf(v *client.Volume) string {
+	if isColumn(v) {
+		return fmt.Sprintf("%d+%d", v.Column.Data, v.Column.Parity)
+	}
+	return v.Replication
+}
+
 type volumeList struct {
 	output
 	collection string
@@ -162,7 +170,7 @@ func (c *volumeList) Run(ctx context.Context, e *Env) (err error) {
 		for i := range volumes {
 			v := &volumes[i]
 			files, used, garbage := figures(v)
-			t.add(v.ID, v.Collection, v.Replication, v.TTL, fmt.Sprintf("%d/%d", copiesOf(v), wanted(v)), files,
+			t.add(v.ID, v.Collection, replicationOf(v), v.TTL, fmt.Sprintf("%d/%d", copiesOf(v), wanted(v)), files,
 				used, garbage, stateOf(v), serversOf(v))
 		}
 		t.write(w)

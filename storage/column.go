@@ -83,19 +83,6 @@ func headOf(super Superblock, column *erasure.ColumnState) []byte {
 	return append(super.AppendBinary(nil), column.Bytes()...)
 }
 
-// OrdinaryHead returns the head of an ordinary volume that gets the records of a column. It returns any other head as it is.
-// The extra part has to go, because replication begins right after the superblock. So all offsets change, and the revision says that.
-func OrdinaryHead(head []byte, p blob.Placement) []byte {
-	super, err := record.ParseSuperblock(head)
-	if err == nil {
-		_, err = erasure.ParseColumn(head[SuperblockSize:])
-	}
-	if err != nil {
-		return head
-	}
-	return Superblock{Version: super.Version, Placement: p, Revision: super.Revision + 1}.AppendBinary(nil)
-}
-
 // readColumn reads the identity in a log. Errors: those of erasure.ParseColumn, or the disk's.
 func readColumn(dat vfs.File, super Superblock) (erasure.Column, error) {
 	if super.ExtraLength != erasure.ColumnBytes {

@@ -27,7 +27,10 @@ func (h statusRoutes) serveErasure(ctx *fasthttp.RequestCtx) {
 		}
 	}
 	status := h.Redundancy.Status(id, only)
-	if only && len(status.Volumes) == 0 {
+	if only || id == 0 { // later pages have only volumes
+		status.Sets = h.Redundancy.Sets.Describe(id)
+	}
+	if only && len(status.Volumes)+len(status.Sets) == 0 {
 		h.api.fail(ctx, fmt.Errorf("volume %d %w", id, node.ErrNotFound))
 		return
 	}

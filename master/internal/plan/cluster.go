@@ -35,6 +35,7 @@ type Server struct {
 	Outdated         bool // it lacks wire.Shards.Feeds
 	Draining         bool
 	Paused           bool // its drain would be refused now
+	Replaced         bool // it is down, and another server has its address
 	Slots, FreeSlots int
 	Up               bool        // it has reported, or a new leader still expects its report
 	Free             space.Free  // without the claims of jobs: see Facts.free
@@ -156,5 +157,10 @@ func (s *Server) workingDisks() (n int) {
 
 // isBroken reports whether all disks of a server are out of service.
 func (s *Server) isBroken() bool {
-	return len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return !d.IsBroken() })
+	return len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return !d.IsBroken() && d.Use != wire.DiskForgotten })
+}
+
+// isForgotten reports whether an operator has given up all disks of a server, or has put another server in its place.
+func (s *Server) isForgotten() bool {
+	return s.Replaced || len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.Use != wire.DiskForgotten })
 }

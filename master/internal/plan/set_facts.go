@@ -233,3 +233,17 @@ func (f *SetFacts) survives() (machines, disks int) {
 	}
 	return machines, disks
 }
+
+// Witnesses returns the servers on whose reports a deletion rests.
+func (f *SetFacts) Witnesses() (servers []state.ServerID) {
+	for i := range f.Reports {
+		servers = append(servers, state.ServerID(f.Reports[i].Server))
+	}
+	for position, v := range f.Volumes {
+		if f.isRedundant(position) {
+			servers = slices.Concat(servers, v.Volume.Members, v.Volume.Coding().Code.Holders)
+		}
+	}
+	slices.Sort(servers)
+	return slices.Compact(servers)
+}

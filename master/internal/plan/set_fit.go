@@ -32,7 +32,7 @@ func (f *SetFacts) policy() state.Policy {
 func (f *SetFacts) movesSuffice() bool {
 	holders, v := f.Set.Holders(), f.heir()
 	return SetWish{Placement: f.Set.Placement}.spread(f.Cluster, f.Set.Scheme, nil, func(s *Server) bool {
-		return slices.Contains(holders, s.Name) || v.offers(s) && !s.isBroken()
+		return !s.Replaced && (slices.Contains(holders, s.Name) || v.offers(s) && !s.isBroken())
 	}) != nil
 }
 

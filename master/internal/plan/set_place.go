@@ -59,8 +59,12 @@ func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
 	for i, scheme := range slices.DeleteFunc(schemes, c.placer(w.Placement, nil).outgrown) {
 		// Only servers that are up widen the scheme. The record of a replaced disk may stay for ever.
 		widens := policy.Mode != state.Named && last.Data > 0 && scheme.Shards() > last.Shards()
+		// A disk that was given up only keeps the scheme that the store has had, until it is replaced or drained.
+		counts := func(s *Server) bool {
+			return (!widens || s.Presence >= Unknown) && (scheme == last || !s.isForgotten())
+		}
 		switch {
-		case !policy.Encodes() || w.spread(c, scheme, nil, func(s *Server) bool { return !widens || s.Presence >= Unknown }) == nil:
+		case !policy.Encodes() || w.spread(c, scheme, nil, counts) == nil:
 		case c.Depleted && i > 0 && scheme != last: // the missing disks may not be on record
 			return scheme, errors.New("a disk or a volume server is missing")
 		default:
@@ -123,7 +127,7 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 		return takesColumn(s) && hasSlotsToSpare(s) && takesPutsOf(s, s.Free.Volume/shareOfFullSize, claims)
 	})
 	if holders == nil {
-		return nil, fmt.Errorf("%s needs %d disks that are up and upgraded, with free space and several free slots", scheme, scheme.Shards())
+		return nil, NoDisksError{scheme}
 	}
 	// Reads leave parity alone, so it goes to the disks that have the least of it.
 	slices.SortStableFunc(holders, func(a, b state.ServerID) int { return cmp.Compare(parities[b], parities[a]) })

@@ -23,6 +23,8 @@ type simColumn struct {
 	deleted   map[blob.Key]bool // since the last job began
 	length    uint64
 	result    stripe.Result
+	twin      bool
+	members   []state.ServerID // once the twin is released
 }
 
 func newSimColumn(c wire.Column) *simColumn {
@@ -50,7 +52,7 @@ type simDisk map[blob.VolumeID]*simColumn
 func (d simDisk) clone() simDisk {
 	next := simDisk{}
 	for id, c := range d {
-		next[id] = &simColumn{c.Column, maps.Clone(c.fragments), maps.Clone(c.damaged), map[blob.Key]bool{}, c.length, c.result}
+		next[id] = &simColumn{c.Column, maps.Clone(c.fragments), maps.Clone(c.damaged), map[blob.Key]bool{}, c.length, c.result, c.twin, c.members}
 	}
 	return next
 }
@@ -60,6 +62,7 @@ type simHolder struct {
 	down, draining  bool
 	life, sequence  uint64
 	disk, olderDisk simDisk
+	reported        map[blob.VolumeID]uint64 // the epochs of the ordinary copies in its last heartbeat
 }
 
 func (w *setSim) holder(name state.ServerID) *simHolder {
@@ -75,6 +78,9 @@ func (w *setSim) reach(server state.ServerID, id blob.VolumeID, epoch uint64, op
 	c := h.disk[id]
 	switch {
 	case h.down || c == nil:
+		return nil
+	case c.isOrdinary() && epoch == 0 && op == stripe.Read:
+	case c.isOrdinary():
 		return nil
 	case w.bug == ordinaryRequestsPass && epoch == 0, w.bug == putsIgnoreFences && op == stripe.Put:
 	case stripe.Admit(c.Column, epoch, op) != nil:
@@ -97,6 +103,10 @@ func (w *setSim) put(at state.Column, id blob.VolumeID, key blob.Key, f stripe.F
 
 // erase reports whether the column has responded.
 func (w *setSim) erase(at state.Column, id blob.VolumeID, key blob.Key) bool {
+	if at.Ordinary {
+		w.eraseOrdinary(id, key)
+		return true
+	}
 	c := w.reach(at.Holder, id, at.Epoch, stripe.Delete)
 	if c != nil {
 		delete(c.fragments, key)
@@ -117,10 +127,14 @@ func (h *simHolder) scrub() {
 }
 
 func (h *simHolder) heartbeat() *wire.Heartbeat {
-	h.sequence++
+	h.sequence, h.reported = h.sequence+1, map[blob.VolumeID]uint64{}
 	hb := &wire.Heartbeat{URL: string(h.name), Max: 99, Full: true, Columns: true, Incarnation: h.life, Sequence: h.sequence}
 	for _, id := range inOrder(h.disk) {
 		c := h.disk[id]
+		if c.isOrdinary() {
+			h.reported[id] = c.Epoch
+			continue
+		}
 		hb.Volumes = append(hb.Volumes, wire.VolumeInfo{ID: uint32(id), Version: 3, Column: c.Column, SizeBytes: c.length, FileCount: uint64(len(c.fragments)),
 			Gaps: wire.ColumnGaps{Lacking: uint32(len(c.damaged) + c.result.Lacking), Skipped: uint32(len(c.result.Skipped) - c.result.Lacking)}})
 	}
@@ -196,10 +210,21 @@ func (w *setSim) obey(o ColumnOrder) (status wire.ColumnStatus, err error) {
 	switch {
 	case h.down:
 		err = errSim
-	case o.Step == wire.StepRebuild && c == nil:
-		err = w.rebuild(h, job)
-	case c == nil:
+	case o.Builds() && c == nil:
+		err = w.rebuild(h, job, o.Step)
+	case o.Step == wire.StepVerify:
+		job.Local = wire.ColumnSource{ID: o.ID, Server: string(o.Server)}
+		err = job.Verify(func() error { return nil })
+	case c == nil, o.Step == wire.StepTwin, o.Step == wire.StepClone, o.Step == wire.StepRelease && !c.twin:
 		err = errSim
+	case o.Step == wire.StepRelease:
+		for _, name := range o.Twins.Members {
+			c.members = append(c.members, state.ServerID(name))
+		}
+	case o.Step == wire.StepReopen:
+		if err = stripe.AdmitReopening(c.Column, o.Column.Epoch, o.Next); err == nil {
+			c.Epoch, c.Phase = o.Next, wire.ColumnOpen
+		}
 	case o.Step == wire.StepDiscard:
 		delete(h.disk, id)
 	case o.Step == wire.StepClose:
@@ -214,21 +239,29 @@ func (w *setSim) obey(o ColumnOrder) (status wire.ColumnStatus, err error) {
 	return status, err
 }
 
-func (w *setSim) rebuild(h *simHolder, job *stripe.Job) (err error) {
-	if old := h.disk[job.ID]; old != nil && old.Epoch > job.Column.Epoch {
+func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (err error) {
+	if old := h.disk[job.ID]; old != nil && old.Epoch > job.Column.Epoch || old.isOrdinary() {
 		return errSim
-	} else if old != nil {
+	} else if old != nil && step != wire.StepClone {
 		job.Local = wire.ColumnSource{ID: uint32(job.ID), Server: string(h.name), Epoch: old.Epoch, Former: true}
 	}
 	draft, life := newSimColumn(job.Column), h.life
 	job.Append = draft.append
-	if draft.result, err = job.Rebuild(); err != nil || h.life != life {
+	switch draft.twin = step != wire.StepRebuild; {
+	case step == wire.StepClone:
+		err = job.Clone()
+	case step == wire.StepTwin && w.bug != twinsSkipKeys:
+		err = job.Twin()
+	default:
+		draft.result, err = job.Rebuild()
+	}
+	if err != nil || h.life != life {
 		return errSim
 	}
 	h.disk[job.ID] = draft
 	for _, s := range w.rows {
-		if _, has := draft.fragments[s.key]; !has && s.set.ID == draft.Set && w.isInAll(s, job.Sources) {
-			w.failf("the rebuilt volume %d lacks the stripe %d, which all its sources have", job.ID, s.key)
+		if _, has := draft.fragments[s.key]; !has && s.set.ID == draft.Set && (draft.twin || w.isInAll(s, job.Sources)) {
+			w.failf("the rebuilt volume %d lacks the stripe %d, although it is a twin or all its sources have that", job.ID, s.key)
 		}
 	}
 	return nil

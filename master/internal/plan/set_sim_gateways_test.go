@@ -152,8 +152,13 @@ func (w *setSim) kept(s *simStripe) (n int) {
 	return n
 }
 
-// recorded counts the recorded columns in which a stripe is intact.
+// recorded counts the recorded columns and volumes in which a stripe is intact.
 func (w *setSim) recorded(s *simStripe) (n int) {
+	for position := range w.scheme.Data {
+		if w.isInVolume(s, s.set.VolumeID(position)) {
+			n++
+		}
+	}
 	if set := w.machine.View().SetOf(s.set.First); set != nil {
 		for position, at := range set.Columns {
 			if w.has(s, at.Holder, set.VolumeID(position), at.Epoch) {

@@ -45,8 +45,8 @@ func (w *setSim) elect() {
 func (w *setSim) loseRecords() {
 	for _, h := range w.holders { // the remains of a deleted set would be adopted as a lost set, which an operator has to give up
 		for _, disk := range []simDisk{h.disk, h.olderDisk} {
-			for id := range disk {
-				if set := w.machine.View().SetOf(id); set == nil || set.State == state.Creating {
+			for id, c := range disk {
+				if set := w.machine.View().SetOf(id); (set == nil || set.State == state.Creating) && !w.hasDissolved(blob.VolumeID(c.First)) {
 					return
 				}
 			}
@@ -81,10 +81,13 @@ func (w *setSim) pulse() {
 
 func (w *setSim) survey() *Cluster {
 	c := &Cluster{Now: w.now, Pulse: time.Second, Flag: state.Policy{Mode: state.Named, Scheme: w.scheme}, SizeLimitBytes: 12, Blind: w.now.Equal(w.began)}
+	if w.wantsCopies {
+		c.Flag = state.Policy{Mode: state.Copies}
+	}
 	all := map[state.ServerID]*Server{}
 	for _, h := range w.holders {
 		p := w.tree.Presence(0, string(h.name))
-		s := &Server{Name: h.name, Address: string(h.name), Up: p.Here, Columns: true, Draining: h.draining, FreeSlots: 9, Free: space.FreeOf(nil, 1)}
+		s := &Server{Name: h.name, Address: string(h.name), Up: p.Here, Columns: true, Codes: true, Draining: h.draining, FreeSlots: 9, Free: space.FreeOf(nil, 80)}
 		if all[h.name] = s; p.Heard {
 			s.Presence = Ready
 		} else if p.Here || w.now.Sub(p.LastSeen) < 4*time.Second {
@@ -97,7 +100,9 @@ func (w *setSim) survey() *Cluster {
 
 func (w *setSim) facts(c *Cluster, first blob.VolumeID) *SetFacts {
 	view := w.machine.View()
-	f := &SetFacts{Cluster: c, First: first, Set: view.SetOf(first), Removed: view.Removed(first), Reports: w.tree.Columns(first), Memory: w.memory[first]}
+	f := &SetFacts{Cluster: c, First: first, Set: view.SetOf(first), Removed: w.isRemoved(first), Reports: w.tree.Columns(first), Memory: w.memory[first]}
+	f.Volumes = w.volumeFacts(c, first)
+	f.Twinning = slices.ContainsFunc(w.running, func(s *simSetStep) bool { return s.facts.First == first && s.Action == TwinColumn })
 	for i := 0; i < len(f.Reports) && w.bug == returnsGoUnnoticed; i++ {
 		if r := &f.Reports[i]; f.Set != nil {
 			r.Incarnation, r.Doubts, r.Short = f.Set.Columns[r.ID-r.Column.First].Checked, 0, false
@@ -124,8 +129,9 @@ func (w *setSim) assign() {
 			return
 		}
 	}
-	set, err := SetWish{Placement: blob.Placement{Servers: uint8(w.scheme.Parity)}}.NewSet(c, w.machine.View().Sets(), nil)
-	if err != nil || w.machine.View().SetCount() > 2 {
+	wish := SetWish{Placement: blob.Placement{Servers: uint8(w.scheme.Parity)}}
+	set, err := wish.NewSet(c, w.machine.View().Sets(), nil)
+	if err != nil || w.reshapes && w.reopen(c, wish) || w.machine.View().SetCount() > 2 {
 		return
 	}
 	set.ID, set.First = w.rng.Uint64()|1, w.machine.LastVolumeID()+1
@@ -163,7 +169,7 @@ func (w *setSim) round() (atRest bool) {
 }
 
 func (w *setSim) confirms(s *simSetStep) bool {
-	if slices.ContainsFunc(s.facts.Reports, func(r topology.Column) bool { return !w.report(w.holder(state.ServerID(r.Server))) }) {
+	if slices.ContainsFunc(s.facts.Witnesses(), func(name state.ServerID) bool { return !w.report(w.holder(name)) }) {
 		return false
 	}
 	f := w.facts(w.survey(), s.facts.First)
@@ -184,7 +190,9 @@ func (w *setSim) advance() {
 		goesOn = w.send(s)
 	case s.Action == RemoveSet && w.confirms(s):
 		w.propose(state.RemoveSet(s.facts.Set), s.facts.Set)
-		w.seen["removal"]++
+		if w.seen["removal"]++; s.facts.Set.Dissolves() {
+			w.checkDissolved(s.facts.Set)
+		}
 	}
 	if !goesOn {
 		w.running = without(w.running, s)
@@ -199,6 +207,9 @@ func (w *setSim) send(s *simSetStep) bool {
 	}
 	if s.Orders = s.Orders[1:]; err == nil && s.Action == CompleteColumn {
 		tree.TrustColumn(s.facts.Recorded(s.Position))
+	}
+	if err == nil && len(s.Orders) > 0 {
+		return true
 	}
 	memory := w.memory[s.facts.First]
 	memory.Note(s.facts, &s.SetStep, &status, err)

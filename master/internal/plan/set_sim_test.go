@@ -32,17 +32,20 @@ const (
 	silentSourcesSeemEmpty    setBug = "9: a rebuild goes on without k sources"
 	formersGoUncompared       setBug = "9: a former column is deleted without a comparison"
 	returnsGoUnnoticed        setBug = "the leader trusts a column that has come back"
+	twinsSkipKeys             setBug = "10: a twin skips the keys that it can't compute"
+	copiesGoUncounted         setBug = "10: the parity is deleted while a volume lacks a copy"
 )
 
 // setSim runs the planner, the state machine, the topology and the rules of package stripe, with real parity.
 type setSim struct {
-	rng    *rand.Rand
-	bug    setBug
-	scheme state.Scheme
-	now    time.Time
-	calm   bool // nothing fails any more
-	err    error
-	seen   map[string]int
+	rng                   *rand.Rand
+	bug                   setBug
+	scheme                state.Scheme
+	now                   time.Time
+	calm                  bool // nothing fails any more
+	reshapes, wantsCopies bool // sets are reopened and dissolved in this history; they dissolve now
+	err                   error
+	seen                  map[string]int
 
 	machine *state.Machine
 	setLeader
@@ -63,6 +66,7 @@ func newSetSim(seed uint64, bug setBug, seen map[string]int) *setSim {
 	for i := range w.scheme.Shards() + w.rng.IntN(3) {
 		w.holders = append(w.holders, &simHolder{name: simName(i), life: 1, disk: simDisk{}})
 	}
+	w.reshapes = seed%2 == 1
 	w.elect()
 	return w
 }
@@ -91,7 +95,7 @@ func (w *setSim) describe() (text string) {
 		if o := DecideSet(f); o.IsAtRest() || w.bug != "" {
 			continue
 		}
-		text += fmt.Sprintf("\n%s %v", set.Scheme, set.Columns)
+		text += fmt.Sprintf("\n%s %v %v", set.Scheme, set.Columns, set.Twins)
 		for _, r := range f.Reports {
 			if c := w.holder(state.ServerID(r.Server)).disk[blob.VolumeID(r.ID)]; c != nil {
 				text += fmt.Sprintf("\n%d on %s: epoch %d, phase %d, keys %d, damaged %d, skipped %d", r.ID, r.Server, c.Epoch, c.Phase,
@@ -124,6 +128,12 @@ func (w *setSim) meanwhile() {
 
 func (w *setSim) event() {
 	switch n := w.rng.IntN(500); {
+	case n < 2 && w.reshapes:
+		w.wantsCopies = !w.wantsCopies
+	case n < 3 && w.wantsCopies:
+		w.loseRecords()
+	case n < 15 && w.reshapes:
+		w.tendVolumes(anyOf(w, w.holders))
 	case n < 220:
 		w.meanwhile()
 	case n < 420:
@@ -166,12 +176,12 @@ func (w *setSim) harm() {
 	}
 	tooNarrow := func(first blob.VolumeID) bool {
 		f := &SetFacts{Set: w.machine.View().SetOf(first)}
-		return !w.machine.View().Removed(first) && (f.Set == nil || w.scheme.Data > f.count(func(i int) bool {
+		return !w.isRemoved(first) && !w.hasDissolved(first) && (f.Set == nil || w.scheme.Data > f.count(func(i int) bool {
 			c := w.holder(f.Set.Columns[i].Holder).disk[f.Set.VolumeID(i)]
-			return c != nil && c.Epoch == f.Set.Columns[i].Epoch
+			return f.isOrdinary(i) || c != nil && c.Epoch == f.Set.Columns[i].Epoch
 		}))
 	}
-	if slices.ContainsFunc(w.rows, tooFew) || slices.ContainsFunc(w.writes, tooFew) || slices.ContainsFunc(w.firsts, tooNarrow) {
+	if slices.ContainsFunc(w.rows, tooFew) || slices.ContainsFunc(w.writes, tooFew) || slices.ContainsFunc(w.firsts, tooNarrow) || w.overtaxes(before.disk) {
 		*h = before
 	}
 }
@@ -184,7 +194,12 @@ func (w *setSim) safely(do func()) {
 	}
 	do()
 	for _, s := range w.rows {
-		if n := w.kept(s); n < max(before[s], w.scheme.Data) || w.machine.View().Removed(s.set.First) {
+		for position := range w.scheme.Data {
+			if v, ok := w.machine.Volume(s.set.VolumeID(position)); ok && (!w.isInVolume(s, v.ID) || len(v.Members) <= w.scheme.Parity) {
+				w.failf("the volume %d on %s lacks the stripe %d, or has too few members", v.ID, v.Members, s.key)
+			}
+		}
+		if n := w.kept(s); !w.hasDissolved(s.set.First) && (n < max(before[s], w.scheme.Data) || w.isRemoved(s.set.First)) {
 			w.failf("the stripe %d had %d fragments, and has %d, or its set is deleted", s.key, before[s], n)
 		}
 	}
@@ -209,6 +224,9 @@ func (w *setSim) settle() {
 			w.collect()
 			w.now = w.now.Add(recomparePulses * time.Second)
 		}
+		for _, h := range w.holders {
+			w.tendVolumes(h)
+		}
 		if w.pulse(); w.round() {
 			break
 		}
@@ -217,13 +235,17 @@ func (w *setSim) settle() {
 		}
 	}
 	for _, s := range w.rows {
-		if n := w.recorded(s); n < w.scheme.Shards() {
+		if n := w.recorded(s); n < w.scheme.Shards() && (n < w.scheme.Data || !w.hasDissolved(s.set.First)) {
 			w.failf("all seems well, but the stripe %d has only %d fragments", s.key, n)
 		}
 	}
 	spare := -w.machine.View().SetCount() * w.scheme.Shards()
 	for _, h := range w.holders {
-		spare += len(h.disk)
+		for _, c := range h.disk {
+			if !c.isOrdinary() {
+				spare++
+			}
+		}
 	}
 	if spare != 0 {
 		w.failf("%d columns too many are left", spare)
@@ -250,7 +272,7 @@ func TestSetSimulator(t *testing.T) {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
-	for _, what := range []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records"} {
+	for _, what := range []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records", "reopen", "dissolved set"} {
 		if seen[what] == 0 {
 			t.Errorf("no history has a %s", what)
 		}
@@ -262,7 +284,8 @@ func TestSetSimulatorFindsPlantedBugs(t *testing.T) {
 	thin.Omit(t)
 	firstSeeds := map[setBug]uint64{formersGoUncompared: 210, putsIgnoreFences: 28} // where a rare bug was last found. That only saves time
 	for _, bug := range []setBug{quorumIsEnough, keysAreOverwritten, rowsShareAStripe, fragmentsMatchByOffset, repairDeletesSkippedKeys,
-		computedBytesGoUnverified, ordinaryRequestsPass, putsIgnoreFences, silentSourcesSeemEmpty, formersGoUncompared, returnsGoUnnoticed} {
+		computedBytesGoUnverified, ordinaryRequestsPass, putsIgnoreFences, silentSourcesSeemEmpty, formersGoUncompared, returnsGoUnnoticed,
+		twinsSkipKeys, copiesGoUncounted} {
 		t.Run(string(bug), func(t *testing.T) {
 			for seed := firstSeeds[bug]; seed < 2000; seed++ {
 				if err := newSetSim(seed, bug, map[string]int{}).run(); err != nil && !errors.Is(err, errRestless) &&

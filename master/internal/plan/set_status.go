@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/client"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
@@ -139,4 +140,17 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 		}
 	}
 	return nil
+}
+
+// Describe returns a set as erasure.status shows it, without what is being done.
+func (f *SetFacts) Describe() client.ErasureSet {
+	s := client.ErasureSet{VolumeID: uint32(f.First), Volumes: len(f.Set.Columns), Intact: f.count(f.isWhole), Collection: f.Set.Collection,
+		Size: f.DataBytes(), Scheme: f.Set.Scheme.String(), Replication: f.Set.Placement.String(), State: "closed"}
+	switch _, s.Margin = f.survives(); {
+	case f.MustDissolve():
+		s.State = "dissolving"
+	case f.Set.State == state.Writable:
+		s.State = "open"
+	}
+	return s
 }

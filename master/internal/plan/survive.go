@@ -39,7 +39,7 @@ func (c *Cluster) units() int {
 // FinalScheme returns the scheme that a new volume with the default placement gets in the end. It is zero if the volume keeps its copies.
 func (c *Cluster) FinalScheme() state.Scheme {
 	if c.Flag.Encodes() {
-		staying := slices.DeleteFunc(slices.Clone(c.Servers), func(s *Server) bool { return s.Draining })
+		staying := slices.DeleteFunc(slices.Clone(c.Servers), func(s *Server) bool { return s.Draining || s.Presence == Gone || s.isForgotten() })
 		for _, scheme := range c.schemesFor(c.Default) {
 			if scheme.Shards() <= len(staying) {
 				return scheme

@@ -47,6 +47,7 @@ func (c *Controller) survey() *plan.Cluster {
 	}
 	for name, s := range all {
 		s.Presence, s.Address, s.Up, s.Draining, s.Paused = plan.Away, t.LastAddressOf(name), t.Tree.Serves(string(name)), false, false
+		s.Replaced = t.AddressOf(name) == state.Nowhere
 		if absence, ok := t.Tree.AbsenceOf(string(name)); ok && !absence.Since.After(now.Overdue) {
 			s.Presence = plan.Gone
 		}

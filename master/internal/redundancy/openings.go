@@ -173,14 +173,16 @@ var (
 	setNotCreated = outage.Kind{Began: "the volumes for the stripes of large objects can't be created"}
 )
 
-// grow creates another set if a wish needs one. A creation that fails uses up ids, so it pauses for longer each time.
+// grow reopens or creates another set if a wish needs one. A creation that fails uses up ids, so it pauses for longer each time.
 func (o *Openings) grow(w plan.SetWish) error {
 	t := o.sets.c.term
 	if _, enough := o.assignable(w); enough {
 		return nil
 	}
 	set, err := o.place(w, o.creations.Len()-1)
-	if err == nil {
+	if o.reopen(w, set, err) {
+		err = nil
+	} else if err == nil {
 		if err = o.create(set); err != nil {
 			err = fmt.Errorf("%w: %w", errNotCreated, err)
 		}

@@ -200,11 +200,13 @@ func (c *Controller) RepairAll(reasonOf func(*state.Volume) string) client.Backl
 			ids = append(ids, one.ID)
 		}
 	}
-	stuckSets := c.Sets.repairs()
-	return c.backlog(append(ids, slices.Sorted(maps.Keys(stuckSets))...), func(id blob.VolumeID, u *unit) string {
+	stuckSets, rebuilds := c.Sets.repairs()
+	b := c.backlog(append(ids, slices.Sorted(maps.Keys(stuckSets))...), func(id blob.VolumeID, u *unit) string {
 		if v, ok := t.Machine.Volume(id); ok && t.Tree.TroubleOf(id) == topology.Away {
 			return reasonOf(v)
 		}
 		return cmp.Or(stuckSets[id], plan.WithRemedy(u.outlook.RepairStuck))
 	})
+	b.Copying = append(b.Copying, rebuilds...)
+	return b
 }

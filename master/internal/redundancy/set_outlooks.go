@@ -13,6 +13,8 @@ import (
 	"weed/master/state"
 )
 
+const waitsForEncoder = "other volumes are being encoded"
+
 // Diagnose says what is the matter with the set of a column, and what is being done.
 func (s *Sets) Diagnose(id blob.VolumeID) (d wire.Diagnosis, doing string) {
 	first := cmp.Or(s.c.term.Machine.View().SetOf(id), &state.Set{First: id}).First
@@ -25,7 +27,7 @@ func (s *Sets) Diagnose(id blob.VolumeID) (d wire.Diagnosis, doing string) {
 	case stuck != "":
 		doing = "repair: not possible now: " + stuck
 	case u.outlook.Stage != plan.Stays:
-		doing = "dissolving: " + cmp.Or(u.stuck(wire.WorkEncoding), "waits for the encoding of other volumes")
+		doing = "dissolving: " + cmp.Or(u.stuck(wire.WorkEncoding), waitsForEncoder)
 	case len(u.outlook.Steps) > 0:
 		doing = "repair: waits for its turn"
 	case len(u.outlook.Backlog) > 0 && u.outlook.Missing > 0:
@@ -43,17 +45,22 @@ func (u *setUnit) stuck(kind wire.WorkKind) string {
 	return ""
 }
 
-// repairs returns the sets that wait for a rebuild, each with the reason why that is stuck, or "".
-func (s *Sets) repairs() map[blob.VolumeID]string {
+// repairs returns the sets that wait for a rebuild, each with the reason why that is stuck or "", and the rebuilds that run.
+func (s *Sets) repairs() (stuck map[blob.VolumeID]string, running []client.Copying) {
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	stuck := map[blob.VolumeID]string{}
+	stuck = map[blob.VolumeID]string{}
 	for first, u := range s.units {
 		if u.outlook.Missing > 0 && len(u.outlook.Backlog) > 0 {
-			stuck[first] = u.stuck(wire.WorkRepair)
+			for _, step := range u.running {
+				if step.Action == plan.RebuildColumn && u.rests[step.SetAttempt].failures < stuckFailures {
+					running = append(running, client.Copying{VolumeID: uint32(first) + uint32(step.Position), Doing: step.Doing})
+				}
+			}
+			stuck[first] = cmp.Or(u.stuck(wire.WorkRepair), u.stuck(wire.WorkEncoding))
 		}
 	}
-	return stuck
+	return stuck, running
 }
 
 func (s *Summary) countSet(u *setUnit) {
@@ -96,6 +103,8 @@ func (s *Sets) reportDrain(names []state.ServerID, r *DrainReport, left idSet) {
 		}
 		if why := cmp.Or(s.c.Drains.pauseOf(names), u.stuck(wire.WorkDrain), u.stuck(wire.WorkEncoding), u.stuck(wire.WorkRepair), trouble); here && len(u.running) > 0 {
 			r.Moving = append(r.Moving, Progress{VolumeID: first, From: r.Server, Doing: u.running[0].Doing})
+		} else if here && why == "" && u.outlook.Stage != plan.Stays && len(s.c.turns) > 0 && len(r.Moving) == 0 { // an encoding may take hours
+			r.Moving = append(r.Moving, Progress{VolumeID: first, From: r.Server, Doing: waitsForEncoder})
 		} else if here && why != "" {
 			r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(first), Reason: why})
 		}
@@ -111,4 +120,21 @@ func (s *Sets) admitVacuum(set *state.Set, id blob.VolumeID) error {
 		return fmt.Errorf("volume %d %w: vacuum it again when its repair has ended", id, node.ErrBusy)
 	}
 	return nil
+}
+
+// Describe returns all sets, or with an id other than 0 the set of that volume.
+func (s *Sets) Describe(id blob.VolumeID) (all []client.ErasureSet) {
+	servers := s.c.look()
+	for set := range s.c.term.Machine.View().Sets() {
+		if set.State == state.Creating || id != 0 && id-set.First >= blob.VolumeID(len(set.Columns)) {
+			continue
+		}
+		if f := s.gather(servers, set.First); f.Set != nil {
+			one := f.Describe()
+			trouble, doing := s.Diagnose(set.First)
+			one.Reason, one.Doing = trouble.Reason, doing
+			all = append(all, one)
+		}
+	}
+	return all
 }

@@ -54,11 +54,7 @@ func (s *Sets) take(f *plan.SetFacts, step *plan.SetStep) (status wire.ColumnSta
 
 // confirm returns nil if fresh reports of all columns still give a step, and this master may take it.
 func (s *Sets) confirm(f *plan.SetFacts, step *plan.SetStep) error {
-	var servers []state.ServerID
-	for i := range f.Reports {
-		servers = append(servers, state.ServerID(f.Reports[i].Server))
-	}
-	if !s.c.askForReports(servers) {
+	if !s.c.askForReports(f.Witnesses()) {
 		return errors.New("a holder does not report")
 	}
 	s.c.mu.Lock()

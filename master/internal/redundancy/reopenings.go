@@ -1,0 +1,65 @@
+package redundancy
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"weed/internal/task/outage"
+	"weed/master/internal/async"
+	"weed/master/internal/plan"
+	"weed/master/state"
+)
+
+var setNotReopened = outage.Kind{Began: "volumes with the stripes of large objects can't be opened again"}
+
+// reopen opens a closed set that has shrunk, and reports whether it has done so. fresh and placeErr are the results of place.
+func (o *Openings) reopen(w plan.SetWish, fresh *state.Set, placeErr error) bool {
+	var wanted plan.NoDisksError
+	if fresh != nil {
+		wanted.Scheme = fresh.Scheme
+	} else if !errors.As(placeErr, &wanted) {
+		return false
+	}
+	c, servers := o.sets.c, o.sets.c.look()
+	for set := range c.term.Machine.View().Sets() {
+		if !w.MayReopen(set, wanted.Scheme) || slices.ContainsFunc(set.Holders(), o.isSuspect) {
+			continue
+		}
+		if step := o.sets.gather(servers, set.First).Reopening(w, wanted.Scheme); step != nil && o.claimAtRest(set) {
+			err := o.takeReopening(step)
+			o.claim(set.First, false)
+			c.term.Troubles.Note(&setNotReopened, w, err, "volume", uint32(set.First))
+			return err == nil
+		}
+	}
+	return false
+}
+
+// claimAtRest is claim for a set that has no step, and still has its record.
+func (o *Openings) claimAtRest(set *state.Set) bool {
+	o.sets.c.mu.Lock()
+	defer o.sets.c.mu.Unlock()
+	atRest := o.sets.units[set.First] == nil && o.sets.c.term.Machine.View().SetOf(set.First) == set
+	if atRest {
+		o.sets.creating.put(set.First, true)
+	}
+	return atRest
+}
+
+func (o *Openings) takeReopening(step *plan.SetStep) error {
+	c, errs := o.sets.c, make([]error, len(step.Orders))
+	if err := c.leads(); err != nil {
+		return err
+	}
+	async.Each(c.term.Clock, len(errs), func(i int) { _, errs[i] = o.sets.send(&step.Orders[i], "") })
+	// A column whose new epoch is recorded before its report would seem lost.
+	if !c.askForReports(step.Record.Holders()) {
+		errs = append(errs, errors.New("a holder does not report"))
+	}
+	err := cmp.Or(errs...)
+	if err == nil {
+		_, err = o.sets.write(step.Record)
+	}
+	return err
+}
