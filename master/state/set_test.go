@@ -11,7 +11,7 @@ import (
 
 func newSet(first blob.VolumeID) *Set {
 	return &Set{ID: 9, First: first, Collection: "c", Placement: blob.Placement{Servers: 1}, Scheme: Scheme{Data: 2, Parity: 1}, State: Writable,
-		Columns: []Column{{"a", 1, 1, "", 7}, {"b", 1, 1, "", 7}, {"c", 1, 1, "", 7}}}
+		Columns: []Column{{"a", 1, 1, "", 7, false}, {"b", 1, 1, "", 7, false}, {"c", 1, 1, "", 7, false}}}
 }
 
 func machineWithSet(t testing.TB) (*Machine, *Set) {
@@ -25,8 +25,9 @@ func machineWithSet(t testing.TB) (*Machine, *Set) {
 func TestBytesOfASet(t *testing.T) {
 	want := "0116" + "0000000000000009" + "00000005" + "0000000000000000" + "000163" + "01" + "0201" + "02"
 	for _, holder := range []string{"000161", "000162", "000163"} {
-		want += holder + strings.Repeat("0000000000000001", 2) + "0000" + "0000000000000007"
+		want += holder + strings.Repeat("0000000000000001", 2) + "0000" + "0000000000000007" + "00"
 	}
+	want += "000000"
 	m, set := machineWithSet(t)
 	for want, command := range map[string][]byte{want: PutSet(newSet(5)).Bytes(), "0117" + "00000005" + "0000000000000001": RemoveSet(set).Bytes()} {
 		if got := hex.EncodeToString(command); got != want || m.FormatOf(command) != 7 {
@@ -58,25 +59,61 @@ func TestIDsOfASetAreItsOwn(t *testing.T) {
 
 func TestOnlyThePromisedColumnIsRecorded(t *testing.T) {
 	m, open := machineWithSet(t)
-	promise, rebuilt := Column{"a", 1, 2, "d", 0}, Column{"d", 2, 2, "", 0}
+	promise, rebuilt := Column{"a", 1, 2, "d", 0, false}, Column{"d", 2, 2, "", 0, false}
 	refused(t, m, PutSet(open.With(0, promise)), ErrMalformed)
 	closed := apply(t, m, PutSet(open.In(ReadOnly)))
 	refused(t, m, PutSet(closed.In(Writable)), ErrConflict)
 	promised := apply(t, m, PutSet(closed.With(0, promise)))
 	refused(t, m, PutSet(closed.With(0, rebuilt)), ErrConflict)
 	refused(t, m, RemoveSet(closed), ErrConflict)
-	withdrawn := apply(t, m, PutSet(promised.With(0, Column{"a", 1, 2, "", 0})))
+	withdrawn := apply(t, m, PutSet(promised.With(0, Column{"a", 1, 2, "", 0, false})))
 	refused(t, m, PutSet(withdrawn.With(0, rebuilt)), ErrConflict)
 	refused(t, m, PutSet(withdrawn.With(0, promise)), ErrConflict)
-	promised = apply(t, m, PutSet(withdrawn.With(0, Column{"a", 1, 3, "d", 0})))
-	done := apply(t, m, PutSet(promised.With(0, Column{"d", 3, 3, "", 0})))
-	refused(t, m, PutSet(done.With(0, Column{"a", 1, 3, "", 0})), ErrConflict)
+	promised = apply(t, m, PutSet(withdrawn.With(0, Column{"a", 1, 3, "d", 0, false})))
+	done := apply(t, m, PutSet(promised.With(0, Column{"d", 3, 3, "", 0, false})))
+	refused(t, m, PutSet(done.With(0, Column{"a", 1, 3, "", 0, false})), ErrConflict)
+}
+
+func withTwins(s *Set) *Set {
+	s = s.In(ReadOnly).With(0, Column{Holder: "a", Epoch: 1, Promised: 2})
+	s.Twins = Twins{Placement: blob.Placement{Servers: 2}, Members: []ServerID{"d", "a", "c"}}
+	return s
+}
+
+func TestTwinsBecomeAVolumeThatOutlivesItsSet(t *testing.T) {
+	m, set := machineWithSet(t)
+	set = apply(t, m, PutSet(withTwins(set)))
+	refused(t, m, RemoveServer("d"), ErrServerInUse)
+	refused(t, m, PutSet(set.With(2, Column{Ordinary: true, Promised: 1})), ErrMalformed)
+	set = apply(t, m, PutSet(set.With(0, Column{Ordinary: true, Promised: 2})))
+	refused(t, m, PutSet(set.With(0, Column{Holder: "a", Epoch: 9, Promised: 9})), ErrConflict)
+	restored := New()
+	if err := restored.Restore(bytes.NewReader(encoded(t, m))); err != nil {
+		t.Fatal(err)
+	}
+	apply(t, restored, RemoveSet(set))
+	v, _ := restored.Volume(5)
+	if view := restored.View(); view.Removed(5) || !view.Removed(7) || v.Epoch != 2 || v.Primary != "d" || v.Copies() != 3 || v.Asked() != set.Placement {
+		t.Errorf("%+v", v)
+	}
+}
+
+func TestReopeningRaisesAllEpochs(t *testing.T) {
+	m, set := machineWithSet(t)
+	set = apply(t, m, PutSet(set.In(ReadOnly))).In(Writable)
+	for position, holder := range set.Holders() {
+		refused(t, m, PutSet(set), ErrConflict)
+		set = set.With(position, Column{Holder: holder, Epoch: 2, Promised: 2})
+	}
+	set = apply(t, m, PutSet(set))
+	refused(t, m, PutSet(set.With(0, Column{Holder: "d", Epoch: 3, Promised: 3})), ErrConflict)
 }
 
 func FuzzSets(f *testing.F) {
 	_, set := machineWithSet(f)
-	f.Add(PutSet(set.In(ReadOnly).With(1, Column{"b", 1, 2, "d", 0})).Bytes())
+	f.Add(PutSet(set.In(ReadOnly).With(1, Column{"b", 1, 2, "d", 0, false})).Bytes())
 	f.Add(PutSet(newSet(1)).Bytes())
+	f.Add(PutSet(withTwins(set)).Bytes())
 	f.Add(RemoveSet(set).Bytes())
 	f.Fuzz(func(t *testing.T, command []byte) {
 		m, _ := machineWithSet(t)

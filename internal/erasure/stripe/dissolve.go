@@ -14,10 +14,11 @@ import (
 var ErrIncomplete = errors.New("a piece of a large object is missing or damaged")
 
 func (c *census) incomplete(key blob.Key) error {
-	return errors.Join(fmt.Errorf("%w (key %x): bring back the missing disks, or run weed check and delete the objects that it names", ErrIncomplete, uint64(key)), c.failure)
+	return errors.Join(fmt.Errorf("%w (key %x): bring back the missing disks, or delete the objects that weed check names, "+
+		"and the orphans that fs.verify finds", ErrIncomplete, uint64(key)), c.failure)
 }
 
-// Twin is Rebuild, but it skips only the keys that can't belong to a live stripe.
+// Twin is Rebuild, but it skips only the keys of stripes that are dead, or that the missing columns could not complete.
 func (j *Job) Twin() error {
 	appended, filling := map[blob.Key]bool{}, *j
 	filling.Append = func(key blob.Key, f Fragment) error {
@@ -35,8 +36,10 @@ func (j *Job) Twin() error {
 	if n := c.positions(c.heard & c.current &^ c.open); n <= int(j.Column.Parity) { // they may all lack the same live stripe
 		return errors.Join(fmt.Errorf("%w: only %d closed columns respond", ErrTooFew, n), c.failure)
 	}
+	// All other columns skip a leaked fragment, so their excuses would stop the set for ever. Only a stripe that may still be whole counts.
+	silent := Identity(j.Column).Shards() - c.positions(c.heard&c.current)
 	for key, h := range c.keys {
-		if !appended[key] && h.have != 0 && !c.isRefuted(h) && !c.isDead(h) {
+		if !appended[key] && c.positions(h.have)+silent >= int(j.Column.Data) && !c.isRefuted(h) {
 			return c.incomplete(key)
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -76,7 +75,6 @@ func TestStripesDissolveForADrainWhileADiskDies(t *testing.T) {
 	s.awaitMargin(s.m, 2)
 	s.awaitRepair()
 	load.judge()
-	t.Log(s.m.Log()) //DEBUG
 }
 
 func TestStripesDissolveForMoreLossesAndForCopies(t *testing.T) {
@@ -104,5 +102,4 @@ func TestStripesDissolveForMoreLossesAndForCopies(t *testing.T) {
 	}
 	s.wantStriped("first")
 	s.wantStriped("second")
-	t.Log(strings.TrimSpace(s.m.Log())) //DEBUG
 }

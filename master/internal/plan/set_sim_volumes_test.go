@@ -36,7 +36,7 @@ func (w *setSim) volumeFacts(c *Cluster, first blob.VolumeID) map[int]*Facts {
 				epoch, reported = f.Volume.Epoch, reported || w.bug == copiesGoUncounted
 				f.Members = append(f.Members, Member{h.name, reported, wire.VolumeInfo{InSync: true, CopyEpoch: epoch, WholeIn: epoch}})
 			} else if reported {
-				f.Orphans = append(f.Orphans, topology.Stray{At: c.Server(h.name).location(), Info: wire.VolumeInfo{WholeIn: epoch}})
+				f.Orphans = append(f.Orphans, topology.Stray{At: new(c.Server(h.name).location()), Info: wire.VolumeInfo{WholeIn: epoch}})
 			}
 		}
 		all[position] = f

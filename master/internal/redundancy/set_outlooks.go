@@ -105,7 +105,8 @@ func (s *Sets) reportDrain(names []state.ServerID, r *DrainReport, left idSet) {
 			r.Moving = append(r.Moving, Progress{VolumeID: first, From: r.Server, Doing: u.running[0].Doing})
 		} else if here && why == "" && u.outlook.Stage != plan.Stays && len(s.c.turns) > 0 && len(r.Moving) == 0 { // an encoding may take hours
 			r.Moving = append(r.Moving, Progress{VolumeID: first, From: r.Server, Doing: waitsForEncoder})
-		} else if here && why != "" {
+		} else if here && (why != "" || u.outlook.Stage != plan.Stays) {
+			why = cmp.Or(why, "its stripes dissolve, and wait until other volumes are encoded or repaired: erasure.status shows those")
 			r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(first), Reason: why})
 		}
 	}

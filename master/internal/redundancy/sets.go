@@ -258,8 +258,11 @@ func (s *Sets) note(u *setUnit, f *plan.SetFacts, step *plan.SetStep, status *wi
 	if u.memory.Note(f, step, status, err); u.rests == nil {
 		u.rests = map[plan.SetAttempt]rest{}
 	}
-	before := u.rests[step.SetAttempt]
-	switch pause := min(max(2*before.pause, t.Cfg.Pulse), maxRepairRest); {
+	before, longest := u.rests[step.SetAttempt], maxRepairRest
+	if step.Work == wire.WorkEncoding && step.Need != nil && u.outlook.Missing == 0 { // each attempt may read a whole column
+		longest = maxRest
+	}
+	switch pause := min(max(2*before.pause, t.Cfg.Pulse), longest); {
 	case err != nil:
 		u.rests[step.SetAttempt], u.failure = rest{pause, t.Now().Add(pause), before.failures + 1}, fmt.Sprintf("%s: %v", step.Doing, err)
 	case len(step.Orders) == 0:
