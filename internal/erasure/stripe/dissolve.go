@@ -15,7 +15,7 @@ var ErrIncomplete = errors.New("a piece of a large object is missing or damaged"
 
 func (c *census) incomplete(key blob.Key) error {
 	return errors.Join(fmt.Errorf("%w (key %x): bring back the missing disks, or delete the objects that weed check names, "+
-		"and the orphans that fs.verify finds", ErrIncomplete, uint64(key)), c.failure)
+		"and run fs.verify -fix", ErrIncomplete, uint64(key)), c.failure)
 }
 
 // Twin is Rebuild, but it skips only the keys of stripes that are dead, or that the missing columns could not complete.

@@ -14,7 +14,7 @@ import (
 func drainedSet(servers int) *SetFacts {
 	f := closedSet(servers)
 	for _, s := range f.Servers {
-		s.Codes, s.Rack = true, ""
+		s.Codes, s.Rack, s.Address = true, "", string(s.Name)
 	}
 	f.Set.Placement.Servers, f.Server("3").Draining = 1, true
 	return f
