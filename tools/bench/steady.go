@@ -81,6 +81,7 @@ func (r *steadyRun) measure() (mbPerSecond float64, err error) {
 	written := float64(p.WrittenBytes) / 1e6 / mb
 	fmt.Printf("  %-5s %s: %.1f MB/s, and %.1f by the busiest disk; %.2f bytes written and %.2f read for each byte; %.1f seeks and %.1f flushes each\n", r.name, r.load.name,
 		mb/p.clock.Seconds(), mb/p.busiest.Seconds(), written, float64(p.ReadBytes)/1e6/mb, float64(p.Seeks)/puts, float64(p.Flushes)/puts)
+	r.rows.add(r.load.name, mb/p.clock.Seconds(), written)
 	if r.machine != nil {
 		r.atMost("PUTs refused", float64(r.refused.Load()), 0, "")
 		r.atMost("times that weed status was not well", float64(unwell), 0, "")
