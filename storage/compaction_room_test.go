@@ -5,6 +5,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
@@ -144,6 +145,30 @@ func TestCompactOnADiskThatFills(t *testing.T) {
 				t.Errorf("operation %d: %v", n, err)
 			}
 			return
+		}
+	}
+}
+
+func TestDiskIsNotFullWhileTheOldLogGoes(t *testing.T) {
+	disk, now := vfs.NewMem(), time.Unix(1e9, 0)
+	s, v := createTestVolume(t, disk, Config{MinFreeBytes: 1 << 20, Now: func() time.Time { return now }})
+	defer closeStore(t, s)
+	for key := range blob.Key(6) {
+		mustPut(t, v, key+1, payload(uint64(key), 100<<10))
+	}
+	mustDelete(t, v, 1)
+	setFree(t, disk, 1200<<10)
+	if _, err := s.Compact(7, CompactOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		passes            time.Duration
+		freeKiB, spareKiB uint64
+	}{{0, 690, 166}, {0, 1300, 276}, {time.Second, 690, 0}} {
+		now = now.Add(c.passes)
+		setFree(t, disk, c.freeKiB<<10)
+		if d := s.Directories()[0]; d.SpareBytes>>10 != c.spareKiB || (d.ShortBytes > 0) != (c.spareKiB == 0) {
+			t.Errorf("%+v: %+v", c, d)
 		}
 	}
 }

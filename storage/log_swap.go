@@ -23,6 +23,7 @@ func (l *Log) Swap(s *Successor) error {
 	if _, err := io.CopyN(s, io.NewSectionReader(l.v.dat(), published, l.end-published), l.end-published); err != nil {
 		return err
 	}
+	l.v.noteSwap()
 	err := l.install(s, published+by)
 	if s.phase == installed {
 		l.whole += by

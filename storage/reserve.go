@@ -3,6 +3,7 @@ package storage
 import (
 	"math"
 	"sync/atomic"
+	"time"
 
 	"weed/internal/disk/vfs"
 )
@@ -34,20 +35,48 @@ func (a *allowance) grown(bytes, sizeBytes int64) {
 // holdings is what the volumes of a directory take of its disk, in bytes.
 type holdings struct {
 	all, largest uint64
-	copied       uint64 // by a compaction under way
-	owed         uint64 // the largest copy of a hollow log, which has to be completed
+	copied       uint64    // by a compaction under way
+	swap         swapSpace // of a compaction that has just ended
+	owed         uint64    // the largest copy of a hollow log, which has to be completed
 	hasCoded     bool
 }
 
 func (h *holdings) add(v *Volume) {
 	size := uint64(v.SizeBytes())
 	h.all, h.largest, h.copied = h.all+size, max(h.largest, size), h.copied+v.copiedBytes()
+	if s := v.swap.Load(); s != nil && s.at.After(h.swap.at) {
+		h.swap = *s
+	}
 	if _, isCoded := v.Coding(); isCoded {
 		h.hasCoded = true
 	}
 	if v.HollowBelow() > 0 {
 		h.owed = max(h.owed, uint64(v.Status().CopyBytes()))
 	}
+}
+
+// oldLogTime is how long the space of a replaced log is expected back. The garbage collector closes that file.
+const oldLogTime = time.Second
+
+// A swapSpace is the space of a disk when a compacted log has replaced the old log.
+type swapSpace struct {
+	at           time.Time
+	copied, free uint64
+}
+
+func (v *Volume) noteSwap() {
+	usage, _ := v.fs.Usage(v.Directory()) // without it little is expected back
+	v.swap.Store(&swapSpace{v.cfg.Now(), v.copiedBytes(), usage.FreeBytes})
+}
+
+// lent returns the space that compactions hold for a moment. It counts until the old log is gone. Otherwise a disk would refuse puts at
+// the end of each compaction that has used the reserve.
+func (h *holdings) lent(u vfs.Usage, now time.Time) uint64 {
+	if now.Sub(h.swap.at).Abs() >= oldLogTime {
+		return h.copied
+	}
+	returned := lessOr0(u.FreeBytes, h.swap.free)
+	return max(h.copied, lessOr0(h.swap.copied, returned))
 }
 
 // reserve returns how much of a disk is kept free of blobs.

@@ -72,8 +72,9 @@ func (s *Store) measure() []DirectoryStatus {
 		status.SpareBytes, status.CopyBytes = math.MaxInt64, math.MaxInt64 // where the system does not tell
 		if usage.TotalBytes > 0 {
 			status.reserveBytes = s.reserve(usage, held[i])
-			status.ShortBytes = d.short(usage, status.reserveBytes, held[i].copied)
-			status.SpareBytes = lessOr0(usage.FreeBytes+held[i].copied, status.reserveBytes)
+			lent := held[i].lent(usage, s.cfg.Now())
+			status.ShortBytes = d.short(usage, status.reserveBytes, lent)
+			status.SpareBytes = lessOr0(usage.FreeBytes+lent, status.reserveBytes)
 			status.CopyBytes = lessOr0(usage.FreeBytes, lastBytes(usage))
 		}
 		s.countSlots(status, held[i].all, s.fullBytes(d, usage))

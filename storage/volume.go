@@ -57,6 +57,7 @@ type Volume struct {
 	metaClosed bool // the file is not written any more
 
 	successorMu sync.Mutex                // held while the names of a successor's files are taken or given up
+	swap        atomic.Pointer[swapSpace] // of the last compaction
 	successor   atomic.Pointer[Successor] // whose files have the names
 
 	closeOnce sync.Once

@@ -91,6 +91,8 @@ type StripeAssignment struct {
 	Set   *SetLocation `json:"set,omitempty"`
 	FID   string       `json:"fid,omitempty"` // the first key, in the first column
 	Count int          `json:"count,omitempty"`
+	// Later comes without a set: vacuums are freeing the space for a set, so the gateway should ask again before it writes copies.
+	Later bool `json:"later,omitempty"`
 	// MostBytes and BytesPerSecond are those of an ordinary assign. They count data, without parity.
 	MostBytes      int64 `json:"mostBytes,omitempty"`
 	BytesPerSecond int64 `json:"bytesPerSecond,omitempty"`

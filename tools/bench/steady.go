@@ -33,8 +33,8 @@ type steadyLoad struct {
 var (
 	oneRetention  = steadyLoad{"one retention time", []int{400}, false, 1, 2.3}
 	twoRetentions = steadyLoad{"two retention times", []int{80, 320}, false, 0.8, 2.3}
-	// These objects and their parity take 80 % of what weed can use.
-	randomOverwrites = steadyLoad{"random overwrites", []int{490}, true, 0.35, 0}
+	// These objects take 80 % of the space that weed status calls usable.
+	randomOverwrites = steadyLoad{"random overwrites", []int{450}, true, 0.35, 0}
 )
 
 // compare measures an aged store of eight small disks, beside MinIO.

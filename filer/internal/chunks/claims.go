@@ -148,6 +148,7 @@ type misdatedClaim struct {
 // fill is a claim that is being created. The other fields are final when done is closed.
 type fill struct {
 	done  chan struct{}
+	began time.Time
 	claim *claim
 	err   error
 }
@@ -202,7 +203,7 @@ func (c *claims) fillLocked(at Placement, avoid blob.VolumeID) *fill {
 	if f := c.fills[at]; f != nil {
 		return f
 	}
-	f := &fill{done: make(chan struct{})}
+	f := &fill{done: make(chan struct{}), began: time.Now()}
 	c.fills[at] = f
 	c.cleaner.group.Go(func() {
 		ctx, cancel := context.WithTimeout(c.cleaner.life, 30*time.Second)
@@ -324,7 +325,7 @@ func (c *claims) giveUp(n *claim) {
 func (c *claims) giveUpAll(idleSince time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.paused, func(at Placement, _ time.Time) bool { return !c.pausedLocked(at) })
+	maps.DeleteFunc(c.paused, func(_ Placement, until time.Time) bool { return time.Since(until) > time.Minute })
 	for _, n := range c.open {
 		if !n.touched.After(idleSince) {
 			c.closeLocked(n)

@@ -11,6 +11,7 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/erasure"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -21,6 +22,10 @@ const (
 	stripeAssignTimeout = 10 * time.Second
 	// copiesTime is how long a placement without a usable set gets copies, before the masters are asked again.
 	copiesTime = 2 * time.Second
+	// recheckWait is how long such a placement waits for that response. A store without stripes must go on writing while its masters elect.
+	recheckWait = time.Second
+	// Writers wait for vacuums for so long, and ask in these intervals.
+	vacuumWait, vacuumLook = 15 * time.Second, 200 * time.Millisecond
 )
 
 var errNoSet = errors.New("no set takes stripes")
@@ -47,8 +52,13 @@ func (c *claims) scheme(ctx context.Context, key Placement) (s erasure.Scheme, o
 		return open.scheme(), true
 	}
 	f := c.fillLocked(key, 0)
+	var impatient <-chan time.Time
+	if _, hadCopies := c.paused[key]; hadCopies {
+		impatient = time.After(time.Until(f.began.Add(recheckWait)))
+	}
 	c.mu.Unlock()
 	select {
+	case <-impatient:
 	case <-f.done:
 		if f.err == nil {
 			return f.claim.scheme(), true
@@ -78,10 +88,7 @@ func (c *claims) makeForStripes(ctx context.Context, key Placement, failed blob.
 			c.pause(key, copiesTime)
 		}
 	}()
-	limited, cancel := context.WithTimeout(ctx, stripeAssignTimeout)
-	defer cancel()
-	a, err := c.client.Columns().Assign(limited,
-		wire.AssignStripes{Collection: key.Collection, Replication: key.Replication, Count: stripeClaim, Failed: uint32(failed)})
+	a, err := c.assignStripes(ctx, key, failed)
 	if err != nil || a.Set == nil {
 		return nil, cmp.Or(err, errNoSet)
 	}
@@ -93,4 +100,21 @@ func (c *claims) makeForStripes(ctx context.Context, key Placement, failed blob.
 		leftBytes: cmp.Or(max(a.MostBytes, 0), math.MaxInt64)}
 	c.pace.set(a.BytesPerSecond)
 	return n, c.record(ctx, n, len(a.Set.Columns))
+}
+
+func (c *claims) assignStripes(ctx context.Context, key Placement, failed blob.VolumeID) (wire.StripeAssignment, error) {
+	request := wire.AssignStripes{Collection: key.Collection, Replication: key.Replication, Count: stripeClaim, Failed: uint32(failed)}
+	for end := time.Now().Add(vacuumWait); ; request.Failed = 0 {
+		limited, cancel := context.WithTimeout(ctx, stripeAssignTimeout)
+		a, err := c.client.Columns().Assign(limited, request)
+		cancel()
+		c.mu.Lock()
+		if (a.Set != nil || a.Later) && !c.pausedLocked(key) {
+			delete(c.paused, key)
+		}
+		c.mu.Unlock()
+		if !a.Later || time.Now().After(end) || !pause.For(ctx, vacuumLook) {
+			return a, err
+		}
+	}
 }

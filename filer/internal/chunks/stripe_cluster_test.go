@@ -51,6 +51,7 @@ type setCluster struct {
 	fragments map[blob.FileID]fakecluster.Stored
 	suspects  []string
 	dissolved bool
+	postponed int // so many assigns get Later
 }
 
 // newStriped returns a store that does not run yet.
@@ -115,6 +116,9 @@ func (c *setCluster) master(w http.ResponseWriter, r *http.Request) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch volume, _ := strconv.Atoi(r.URL.Query().Get("volumeId")); {
+	case r.URL.Path == wire.PathStripeAssign && c.postponed > 0:
+		c.postponed--
+		_ = json.NewEncoder(w).Encode(wire.StripeAssignment{Later: true})
 	case r.URL.Path == wire.PathStripeAssign:
 		c.key += stripeClaim
 		_ = json.NewEncoder(w).Encode(wire.StripeAssignment{Set: &c.set, Count: stripeClaim, FID: blob.FileID{Volume: firstColumn, Key: c.key, Cookie: 5}.String()})

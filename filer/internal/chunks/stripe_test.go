@@ -318,3 +318,25 @@ func TestFewStripesAreNoMassDeletion(t *testing.T) {
 		t.Errorf("%d keys: %v", countKeys(b.chunks), err)
 	}
 }
+
+func TestWritersWaitForVacuumsInsteadOfWritingCopies(t *testing.T) {
+	s, c := newStriped(t, 32*mib)
+	c.mu.Lock()
+	c.postponed = 2
+	c.mu.Unlock()
+	if got := items(writeStriped(t, s, fakecluster.RandomText(mib), mib).Chunks); !slices.Equal(got, []int{mib}) {
+		t.Errorf("stored as %v", got)
+	}
+}
+
+func TestStoreWithoutStripesDoesNotWaitForHungMasters(t *testing.T) {
+	s, _ := newStriped(t, 32*mib)
+	key := Placement{Stripes: true}
+	s.claims.pause(key, 0)
+	s.claims.fills[key] = &fill{began: time.Now().Add(-recheckWait)} // it never ends
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	if _, ok := s.claims.scheme(ctx, key); ok || ctx.Err() != nil {
+		t.Errorf("%t, %v", ok, ctx.Err())
+	}
+}

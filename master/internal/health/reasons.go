@@ -186,10 +186,11 @@ func (h *Controller) whyIncomplete(v *state.Volume) wire.Diagnosis {
 }
 
 func (h *Controller) whyBlocked(v *state.Volume) (all wire.Diagnosis) {
+	freeing := h.runner.Freeing.Vacuums().Freeing
 	withLostEnd := h.helpWithLostEnd(v) // not under the lock that BlockedCopies holds
 	h.term.Tree.BlockedCopies(v.ID, func(at *topology.Location, causes wire.ReadOnlyCauses, reason string) {
 		for cause := wire.ReadOnlyCauses(1); cause != 0; cause <<= 1 {
-			if !causes.Has(cause) {
+			if !causes.Has(cause) || cause == wire.ReadOnlyNoSpace && freeing[at.Name] {
 				continue
 			}
 			d := diagnosisf(wire.TroubleReadOnly, []string{at.URL}, "the copy on %s is read-only, %s", at.URL, cmp.Or(cause.String(), reason))

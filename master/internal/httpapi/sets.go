@@ -41,9 +41,9 @@ func (h internalRoutes) assignStripes(asked *wire.AssignStripes) (none wire.Stri
 	if err != nil {
 		return none, err
 	}
-	set := h.Redundancy.Openings.Pick(w, blob.VolumeID(asked.Failed))
+	set, later := h.Redundancy.Openings.Pick(w, blob.VolumeID(asked.Failed))
 	if set == nil {
-		return none, nil
+		return wire.StripeAssignment{Later: later}, nil
 	}
 	target := &topology.Target{ID: set.First}
 	for _, holder := range set.Holders() {

@@ -64,7 +64,7 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, begun: idSet{}, twinned: idSet{},
 		last: &plan.Cluster{}}
 	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}
-	c.Openings.creations.Jobs, c.Openings.probes.Jobs = &t.Jobs, &t.Jobs
+	c.Openings.creations.Jobs, c.Openings.refreshes.Jobs, c.Openings.probes.Jobs = &t.Jobs, &t.Jobs, &t.Jobs
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })
 	return c
 }

@@ -22,8 +22,6 @@ import (
 const (
 	// A writer waits so long for a new set, and for the report of a server that has failed a put. Then it stores copies.
 	creationWait, suspectWait = 2 * time.Second, 300 * time.Millisecond
-	// vacuumWait is how long a writer waits for the space of a set. Its copies would take more than twice that space. A gateway waits for 10 s.
-	vacuumWait = 7 * time.Second
 	// fallbackPulses is for how many heartbeat intervals status tells that a writer has found no set.
 	fallbackPulses = 12
 	maxWishes      = 1024 // whose failures are remembered
@@ -33,6 +31,7 @@ const (
 type Openings struct {
 	sets      *Sets
 	creations async.Flights[plan.SetWish]
+	refreshes async.Flights[plan.SetWish]
 	probes    async.Flights[state.ServerID]
 	suspects  sync.Map // the names of the servers that have failed a put, until they report
 	failing   failedPuts
@@ -49,45 +48,71 @@ type setFailure struct {
 	fellBack time.Time // when a writer has last got no set
 }
 
-// Pick returns an open set whose columns are all up, or nil. failed is wire.AssignStripes.Failed.
-func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) *state.Set {
+// Pick returns an open set whose columns are all up, or nil. failed and later are the fields of wire.AssignStripes and its response.
+func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) (_ *state.Set, later bool) {
 	t := o.sets.c.term
 	if set := t.Machine.View().SetOf(failed); set != nil && set.State == state.Writable {
 		o.await(o.probe(set.Columns[failed-set.First].Holder), suspectWait)
 	}
+	o.refreshSpace(w)
 	sets, enough := o.assignable(w)
 	if set := t.Machine.View().SetOf(failed); slices.Contains(sets, set) { // the report does not explain the failure
-		o.failing.note(set.Columns[failed-set.First].Holder, t.Now())
-	}
-	for end := t.Clock.Now().Add(vacuumWait); !enough; sets, enough = o.assignable(w) {
-		waits := len(sets) == 0 && t.Clock.Now().Before(end) && o.awaitsVacuums(w) // before the attempt, which may just miss the space
-		if !o.pauses(w) {
-			if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
-				o.await(creation, creationWait)
-				sets, _ = o.assignable(w)
-			}
-		}
-		if len(sets) > 0 || !waits || t.Clock.Wait(t.Ctx, t.Clock.Now().Add(t.Cfg.Pulse/10), nil) == async.Canceled {
-			break
+		if holder := set.Columns[failed-set.First].Holder; !o.isShort(holder) { // its disk may have been full for a moment
+			o.failing.note(holder, t.Now())
 		}
 	}
+	if !enough && !o.pauses(w) {
+		if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
+			o.await(creation, creationWait)
+			sets, _ = o.assignable(w)
+		}
+	}
+	later = len(sets) == 0 && o.awaitsVacuums(w)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	failure := cmp.Or(o.failures[w], &setFailure{})
-	if len(sets) == 0 {
+	switch {
+	case later && failure.pause <= t.Cfg.Pulse: // creations that keep failing have another cause
+		return nil, true
+	case len(sets) == 0:
 		failure.fellBack = t.Now()
-		return nil
+		return nil, false
 	}
 	o.turn, failure.fellBack = o.turn+1, time.Time{}
-	return sets[uint(o.turn)%uint(len(sets))]
+	return sets[uint(o.turn)%uint(len(sets))], false
 }
 
+// shortBytes is what writers may take of a disk between two heartbeats.
+const shortBytes = 1 << 30
+
+func (o *Openings) isShort(name state.ServerID) bool {
+	t := o.sets.c.term
+	free := t.FreeOf(t.Tree.DisksOf(string(name)))
+	return free.Tight() && free.Spare < shortBytes
+}
+
+// refreshSpace has the holders of a wish's sets report, if their space may have ended since their last heartbeats.
+func (o *Openings) refreshSpace(w plan.SetWish) {
+	var short []state.ServerID
+	for set := range o.sets.c.term.Machine.View().OpenSets(w.Collection) {
+		short = append(short, slices.DeleteFunc(set.Holders(), func(name state.ServerID) bool { return !o.isShort(name) })...)
+	}
+	if len(short) > 0 {
+		o.await(o.refreshes.Start(w, func() error {
+			o.sets.c.askForReports(short)
+			return nil
+		}), suspectWait)
+	}
+}
+
+// awaitsVacuums reports whether a set is only a matter of time in a store that is short of space. Copies would take the space that its vacuums need.
 func (o *Openings) awaitsVacuums(w plan.SetWish) bool {
-	if !o.sets.c.look().AwaitsVacuums() {
+	if len(o.sets.c.Freeing.Vacuums().Freeing) == 0 {
 		return false
 	}
+	before := o.sets.c.look().AwaitsVacuums()
 	_, err := o.place(w, 0)
-	return !errors.Is(err, plan.ErrNoStripes)
+	return err == nil || !errors.Is(err, plan.ErrNoStripes) && (before || o.sets.c.look().AwaitsVacuums()) // a report may come in between
 }
 
 func (o *Openings) await(work *async.Flight, most time.Duration) {
