@@ -3,6 +3,7 @@
 package testcluster_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -28,15 +29,23 @@ func (s *stripedStore) awaitDeleted(fragments []codec.Chunk) {
 	}
 }
 
-func TestStripesOutliveTheirRecords(t *testing.T) {
-	t.Parallel()
+// startSeparateServers starts an empty store for stripes of 2+1, and returns its master too. secretFile is that of another store, or "".
+func startSeparateServers(t *testing.T, volumeServers int, secretFile string) (*checkedStore, *testcluster.Server) {
 	s, c := &checkedStore{stripedStore: newStripedStore(t, 1, 0)}, testcluster.New(t)
+	s.secret = cmp.Or(secretFile, s.secret)
 	secret := "-secretFile=" + s.secret
-	master := c.StartMasterAt(s.m.at, secret, "-defaultReplication=001", "-erasure=2+1", "-repairDelay=10m")
-	for range 3 {
+	master := c.StartMasterAt(s.m.at, secret, "-defaultReplication=001", "-erasure=2+1", "-repairDelay=2s")
+	for range volumeServers {
 		s.servers = append(s.servers, c.StartVolume(secret, "-max=40"))
 	}
 	s.filer = c.StartFilerAt(testcluster.Place{Addr: s.m.filerAt, Wrap: s.m.at.Wrap}, secret, "-s3", "-s3.port="+portIn(s.m.s3), "-s3.config="+s.identities)
+	return s, master
+}
+
+func TestStripesOutliveTheirRecords(t *testing.T) {
+	t.Parallel()
+	s, master := startSeparateServers(t, 3, "")
+	secret := "-secretFile=" + s.secret
 	s.open()
 
 	// Older metadata knows neither that one stripe was deleted, nor that another was written.
