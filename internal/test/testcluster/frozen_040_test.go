@@ -82,7 +82,7 @@ func (s *frozenStore) restoreIntoRunning(c *machines) {
 	m := c.all[0]
 	m.dir = filepath.Join(s.dir, "restored")
 	c.alone(m, "-secretFile="+c.secret)
-	c.wantFormat(m, 2)
+	c.wantFormat(m, 4)
 	if run := testcluster.Start(s.T, "restore", "-from="+filepath.Join(s.dir, "backup"), "-master="+m.at.Addr, "-secretFile="+c.secret); run.Wait() != 0 {
 		s.Fatal(run.Log())
 	}
