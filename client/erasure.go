@@ -41,6 +41,8 @@ type ErasureSet struct {
 	Margin      int    `json:"margin"`      // as for an ErasureVolume
 	Doing       string `json:"doing,omitempty"`
 	Reason      string `json:"reason,omitempty"` // why it is degraded
+	// DissolveSeconds estimates how long it takes to store its data in another form, on busy spinning disks.
+	DissolveSeconds int64 `json:"dissolveSeconds"`
 }
 
 // ErasureVolume is how the erasure coding of one volume stands.

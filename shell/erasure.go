@@ -1,6 +1,7 @@
 package shell
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"weed/client"
 	"weed/internal/erasure"
+	"weed/internal/wire"
 )
 
 var erasureCommands = []Spec{
@@ -53,11 +55,13 @@ type erasureSet struct {
 	oneVolume
 	output
 	collection, policy string
+	dry                bool
 }
 
 func (c *erasureSet) Flags(f *Flags) {
 	f.String(&c.collection, "collection", "name", "The collection; -collection= is the default one.", completeCollections)
 	f.String(&c.volume, "volumeId", "id", "Or one volume. It is encoded at once, even if it is not full.", completeVolumes)
+	f.Switch(&c.dry, "dryRun", "Only show which stripes of the collection would be stored again.")
 	c.output.Flags(f)
 	c.collection, c.volume = notGiven, notGiven
 }
@@ -76,6 +80,8 @@ func (c *erasureSet) Check(args []string) (err error) {
 	case (c.collection == notGiven) == (c.volume == notGiven):
 		return usageErrorf("give either -collection=name or -volumeId=id. -collection= is the default collection, " +
 			"and the masters' -erasure sets the policy of all collections")
+	case c.volume != notGiven && c.dry:
+		return usageErrorf("-dryRun is for a collection")
 	case c.volume != notGiven:
 		return c.check(nil)
 	}
@@ -113,6 +119,9 @@ func (c *erasureSet) Run(ctx context.Context, e *Env) error {
 	if c.volume != notGiven {
 		return c.setVolume(ctx, e)
 	}
+	if c.dry {
+		return c.rehearse(ctx, e)
+	}
 	if err := e.Client.SetCollectionErasure(ctx, c.collection, c.policy); err != nil {
 		return oldMaster(err)
 	}
@@ -138,6 +147,25 @@ func (c *erasureSet) Run(ctx context.Context, e *Env) error {
 	return c.print(e, r, func(w io.Writer) {
 		r.write(w, collectionName(c.collection), "each of its volumes", whenEncoded(&status))
 		notes.write(w)
+	})
+}
+
+// rehearse shows the sets that the policy dissolves. An inherited scheme comes from a flag, and changes no existing data.
+func (c *erasureSet) rehearse(ctx context.Context, e *Env) error {
+	status, err := erasureOf(ctx, e)
+	if err != nil {
+		return err
+	}
+	var sum wire.Dissolving
+	copies := c.policy == "copies" || c.policy == "inherit" && status.Default == "copies"
+	scheme, unnamed := erasure.ParseScheme(c.policy)
+	for _, s := range status.Sets {
+		if s.Collection == c.collection && (copies || unnamed == nil && s.Scheme != scheme.String()) {
+			sum = wire.Dissolving{Sets: sum.Sets + 1, Bytes: sum.Bytes + s.Size, Seconds: sum.Seconds + s.DissolveSeconds}
+		}
+	}
+	return c.print(e, sum, func(w io.Writer) {
+		fmt.Fprintf(w, "Nothing was changed%s.\n", cmp.Or(dissolvingText(sum, "would"), ". No stripes would dissolve"))
 	})
 }
 

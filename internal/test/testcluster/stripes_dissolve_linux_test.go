@@ -92,6 +92,7 @@ func TestStripesDissolveForMoreLossesAndForCopies(t *testing.T) {
 
 	status, err := s.client.Erasure(t.Context(), 0)
 	s.must(err)
+	s.awaitShell(s.m, "erasure.set -dryRun -collection="+status.Sets[0].Collection+" copies", "of stripes would dissolve")
 	s.awaitShell(s.m, "erasure.set -collection="+status.Sets[0].Collection+" copies")
 	s.awaitScheme("", 0)
 	s.awaitMargin(s.m, 2)

@@ -194,7 +194,8 @@ func (d *setDecision) recordTwins() bool {
 func (d *setDecision) nextColumn() int {
 	var due []int
 	for position, c := range d.Set.Columns[:d.Set.Scheme.Data] {
-		rebuilds := c.Target != "" && d.placesFor(position, false) != nil
+		// A repair comes first if it has a place, because no doubtful stripe can stop it.
+		rebuilds := (c.Target != "" || d.condition(position) >= damaged) && d.placesFor(position, false) != nil
 		if !rebuilds && (d.needsSuccessor(position) || d.condition(position) == intact) {
 			due = append(due, position)
 		}

@@ -67,9 +67,13 @@ const dissolveRate = 10 << 20
 // CountDissolving adds a set to a sum if it has stripes, and must dissolve.
 func (f *SetFacts) CountDissolving(sum *wire.Dissolving) {
 	if f.holdsFragments() && f.MustDissolve() {
-		sum.Sets, sum.Bytes = sum.Sets+1, sum.Bytes+f.DataBytes()
-		sum.Seconds = int64(sum.Bytes)/int64(dissolveRate*f.MostExpanded()) + int64(sum.Sets*f.Set.Scheme.Data)*max(int64(f.Pulse.Seconds()), 1)
+		sum.Sets, sum.Bytes, sum.Seconds = sum.Sets+1, sum.Bytes+f.DataBytes(), sum.Seconds+f.dissolveSeconds()
 	}
+}
+
+// dissolveSeconds adds a heartbeat interval for the steps of each column.
+func (f *SetFacts) dissolveSeconds() int64 {
+	return int64(f.DataBytes())/(dissolveRate*int64(f.MostExpanded())) + int64(f.Set.Scheme.Data)*max(int64(f.Pulse.Seconds()), 1)
 }
 
 // lacksToDissolve returns the disk space that is missing to store the data of a set in its next form, or 0.

@@ -87,7 +87,7 @@ func (w *setSim) survey() *Cluster {
 	all := map[state.ServerID]*Server{}
 	for _, h := range w.holders {
 		p := w.tree.Presence(0, string(h.name))
-		s := &Server{Name: h.name, Address: string(h.name), Up: p.Here, Columns: true, Codes: true, Draining: h.draining, FreeSlots: 9, Free: space.FreeOf(nil, 80)}
+		s := &Server{Name: h.name, Address: string(h.name), Up: p.Here, Columns: true, Codes: true, Draining: h.draining, FreeSlots: 9, Free: space.FreeOf(nil, 110)}
 		if all[h.name] = s; p.Heard {
 			s.Presence = Ready
 		} else if p.Here || w.now.Sub(p.LastSeen) < 4*time.Second {
@@ -123,15 +123,18 @@ func (w *setSim) propose(command state.Command[*state.Set], on *state.Set) *stat
 // assign gives a gateway an open set, or creates one. The leader may fail half-way.
 func (w *setSim) assign() {
 	c := w.survey()
+	wish := SetWish{Placement: blob.Placement{Servers: uint8(w.scheme.Parity)}}
+	if w.reshapes && !w.wantsCopies && !c.Blind && w.reopen(c, wish) {
+		return
+	}
 	for set := range w.machine.View().OpenSets("") {
 		if w.facts(c, set.First).Assignable() {
 			w.assigned = append(w.assigned[max(len(w.assigned)-3, 0):], set)
 			return
 		}
 	}
-	wish := SetWish{Placement: blob.Placement{Servers: uint8(w.scheme.Parity)}}
 	set, err := wish.NewSet(c, w.machine.View().Sets(), nil)
-	if err != nil || w.reshapes && w.reopen(c, wish) || w.machine.View().SetCount() > 2 {
+	if err != nil || w.machine.View().SetCount() > 2 {
 		return
 	}
 	set.ID, set.First = w.rng.Uint64()|1, w.machine.LastVolumeID()+1

@@ -250,7 +250,9 @@ func (w *setSim) settle() {
 	if spare != 0 {
 		w.failf("%d columns too many are left", spare)
 	}
-	w.calm = false
+	if w.calm = false; w.reshapes { // only a set at rest is reopened
+		w.assign()
+	}
 }
 
 func (w *setSim) run() error {
@@ -272,7 +274,11 @@ func TestSetSimulator(t *testing.T) {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
-	for _, what := range []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records", "reopen", "dissolved set"} {
+	wanted := []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records"}
+	if thin.Of(*setSeeds) == *setSeeds { // these are rarer
+		wanted = append(wanted, "reopen", "dissolved set")
+	}
+	for _, what := range wanted {
 		if seen[what] == 0 {
 			t.Errorf("no history has a %s", what)
 		}

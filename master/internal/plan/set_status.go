@@ -145,7 +145,7 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 // Describe returns a set as erasure.status shows it, without what is being done.
 func (f *SetFacts) Describe() client.ErasureSet {
 	s := client.ErasureSet{VolumeID: uint32(f.First), Volumes: len(f.Set.Columns), Intact: f.count(f.isWhole), Collection: f.Set.Collection,
-		Size: f.DataBytes(), Scheme: f.Set.Scheme.String(), Replication: f.Set.Placement.String(), State: "closed"}
+		Size: f.DataBytes(), Scheme: f.Set.Scheme.String(), Replication: f.Set.Placement.String(), State: "closed", DissolveSeconds: f.dissolveSeconds()}
 	switch _, s.Margin = f.survives(); {
 	case f.MustDissolve():
 		s.State = "dissolving"
