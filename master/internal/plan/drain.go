@@ -79,13 +79,19 @@ func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], sets []*Set
 			"that number with weed disk survive", node.ErrRefused, strings.Join(check.on, ", "), c.units(), 2*c.Losses+1, c.Losses)
 	}
 	u, margin := &future{from: c.Default, to: c.Default}, c.VolumeBytes
+	var drafts uint64
 	if begun {
 		margin = 0
+		for _, f := range sets { // twins and shards take space before any report names them
+			if f.MustDissolve() && (f.Set.Dissolves() || f.count(func(i int) bool { return f.condition(i) == intact && f.needsSuccessor(i) }) > 0) {
+				drafts += uint64(f.ColumnBytes()) * uint64(len(f.Set.Columns))
+			}
+		}
 	}
 	if !c.Flag.Encodes() { // volumes with a policy of their own are narrowed all the same
 		c.Flag = state.Policy{Mode: state.Auto}
 	}
-	if u.foresee(c, all, sets); u.lacking(margin) > 0 {
+	if u.foresee(c, all, sets); u.lacking(margin) > drafts {
 		return fmt.Errorf("%w for the shards on %s: they need a narrower scheme, and the other disks lack %s for that. Add a disk, or delete data",
 			node.ErrNoSpace, strings.Join(check.on, ", "), amount.Bytes(u.lacking(margin)))
 	}

@@ -288,7 +288,7 @@ func TestSetSimulator(t *testing.T) {
 
 func TestSetSimulatorFindsPlantedBugs(t *testing.T) {
 	thin.Omit(t)
-	firstSeeds := map[setBug]uint64{formersGoUncompared: 336, putsIgnoreFences: 53, copiesGoUncounted: 377} // where a rare bug was last found. That only saves time
+	firstSeeds := map[setBug]uint64{formersGoUncompared: 336, putsIgnoreFences: 53, twinsSkipKeys: 255, copiesGoUncounted: 377} // where a rare bug was last found. That only saves time
 	for _, bug := range []setBug{quorumIsEnough, keysAreOverwritten, rowsShareAStripe, fragmentsMatchByOffset, repairDeletesSkippedKeys,
 		computedBytesGoUnverified, ordinaryRequestsPass, putsIgnoreFences, silentSourcesSeemEmpty, formersGoUncompared, returnsGoUnnoticed,
 		twinsSkipKeys, copiesGoUncounted} {

@@ -76,8 +76,8 @@ func (s *Summary) countSet(u *setUnit) {
 // because it may have fragments that its successor lacks.
 func (s *Sets) reportDrain(names []state.ServerID, r *DrainReport, left idSet) {
 	servers, isNamed := s.c.look(), func(name state.ServerID) bool { return slices.Contains(names, name) }
-	for _, name := range names { // for a dry run
-		servers.Server(name).Draining = true
+	for _, name := range names { // a dry run and a paused drain count what would dissolve
+		servers.Server(name).Draining, servers.Server(name).Paused = true, false
 	}
 	for f := range s.all(servers) {
 		holders := f.Set.Holders()
