@@ -105,7 +105,7 @@ func ofSpace(o *wire.Overview) []Problem {
 	case withSpace < min(fresh.Copies(), up):
 		return []Problem{New(TooFewDisks, Fields{"needed": amount.Of(fresh.Copies(), "volume server")})}
 	case len(o.Unreached) > 0: // their slots are not counted, and ofUnreached names the cause
-	case freeing && withSpace >= fresh.Copies():
+	case freeing && withSpace >= fresh.Copies() && fresh.Racks+fresh.DataCenters == 0:
 	case o.Unplaced != "":
 		return []Problem{New(ReplicationUnplaced, Fields{"replication": o.DefaultReplication, "reason": o.Unplaced})}
 	case slots == 0:

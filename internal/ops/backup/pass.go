@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"weed/client"
@@ -100,7 +101,7 @@ func (j *job) copySets(ctx context.Context, sets []*client.Volume, named *namedS
 		i, _ := p.Find(listed.Column.First)
 		c := &setCopy{job: j, listed: listed, volumes: p.Volumes[i:][:listed.Column.Data], meter: m}
 		if named != nil {
-			if c.named, err = named.in(listed.Column.First); err != nil {
+			if c.named, err = named.in(listed.Column.First, p); err != nil {
 				return err
 			}
 		}
@@ -110,5 +111,8 @@ func (j *job) copySets(ctx context.Context, sets []*client.Volume, named *namedS
 		}
 		p.LostStripes += lacking
 	}
-	return nil
+	if named != nil {
+		_, err = named.in(math.MaxUint32, p) // no set begins there
+	}
+	return err
 }

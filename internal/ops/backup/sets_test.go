@@ -218,3 +218,17 @@ func TestLostStripesAreReported(t *testing.T) {
 		}
 	})
 }
+
+func TestStripesThatWereGivenUpKeepTheOlderPoints(t *testing.T) {
+	run, err := newMemorySet(t).repo.Begin(t.Context(), "000102030405060708090a0b0c0d0e0f", false)
+	check(t, err)
+	j := &job{run: run}
+	// The set of volume 10 has dissolved. So has the set of volume 20, but one of its volumes is gone. The set of volume 30 is gone.
+	j.draftVolumes([]client.Volume{{ID: 10}, {ID: 11}, {ID: 20}})
+	for _, first := range []blob.VolumeID{10, 20, 30} {
+		check(t, j.named.add(blob.FileID{Volume: first, Key: 1}, 2))
+	}
+	if check(t, j.copySets(t.Context(), nil, &j.named, nil)); run.Draft.LostStripes != 2 {
+		t.Errorf("%d stripes are lost", run.Draft.LostStripes)
+	}
+}
