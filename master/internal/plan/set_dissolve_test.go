@@ -91,3 +91,13 @@ func TestForgottenDiskCountsForNoFirstScheme(t *testing.T) {
 		t.Errorf("%+v, %s: %v", s, c.FinalScheme(), err)
 	}
 }
+
+func TestCopiesOfASetNeedOneMoreServer(t *testing.T) {
+	for servers, refused := range map[int]bool{5: true, 6: false} {
+		f := drainedSet(servers)
+		f.Flag.Mode = state.Copies
+		if err := f.RehearsePlacement(blob.Placement{Servers: 3}); (err != nil) != refused {
+			t.Errorf("%d servers: %v", servers, err)
+		}
+	}
+}

@@ -37,7 +37,12 @@ func (f *SetFacts) movesSuffice() bool {
 }
 
 // mayDissolve reports whether the policy allows a form for which there are enough servers.
-func (f *SetFacts) mayDissolve() bool { return f.policy().Mode == state.Copies || f.heir().mayNarrow() }
+func (f *SetFacts) mayDissolve() bool {
+	if f.policy().Mode == state.Copies { // the twins need their servers beside the column's holder
+		return len(f.heir().offered(func(*Server) bool { return true })) > f.Set.Placement.Copies()
+	}
+	return f.heir().mayNarrow()
+}
 
 // MustDissolve reports whether a set dissolves, or is going to.
 func (f *SetFacts) MustDissolve() bool {
@@ -150,5 +155,5 @@ func (f *SetFacts) RehearsePlacement(p blob.Placement) error {
 		return nil
 	}
 	return fmt.Errorf("%w: large objects are stored in stripes of %s, such as in volume %d, and no scheme for the replication %s fits these servers. "+
-		"Add disks or machines, or give the collection the policy copies with erasure.set. Nothing was changed", node.ErrRefused, f.Set.Scheme, f.First, p)
+		"Add disks or machines. Nothing was changed", node.ErrRefused, f.Set.Scheme, f.First, p)
 }
