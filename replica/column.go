@@ -27,10 +27,12 @@ func (s *Set) CreateColumn(id blob.VolumeID, collection string, c wire.Column) (
 	})
 }
 
-// PutFragment is Put for a column. It also has the errors of stripe.Admit and stripe.CheckFragment.
-func (v *Volume) PutFragment(n *storage.Needle) error { return v.putFragment(n, stripe.Put, nil) }
+// PutFragment is Put for a column in an epoch. It also has the errors of stripe.Admit and stripe.CheckFragment.
+func (v *Volume) PutFragment(n *storage.Needle, epoch uint64) error {
+	return v.putFragment(n, stripe.Put, epoch, nil)
+}
 
-func (v *Volume) putFragment(n *storage.Needle, kind stripe.Operation, repairs *Repairs) error {
+func (v *Volume) putFragment(n *storage.Needle, kind stripe.Operation, epoch uint64, repairs *Repairs) error {
 	op := operations.Get().(*operation)
 	defer op.release()
 	if err := v.PreparePut(&op.Change, n); err != nil {
@@ -40,7 +42,7 @@ func (v *Volume) putFragment(n *storage.Needle, kind stripe.Operation, repairs *
 	if err := stripe.CheckFragment(v.Column(), blob.FileID{Volume: v.ID(), Key: n.Key}, n.Pairs, len(n.Data), n.Checksum); err != nil {
 		return err
 	}
-	op.fragment, op.repairs, op.durable = kind, repairs, kind == stripe.Repair
+	op.fragment, op.epoch, op.repairs, op.durable = kind, epoch, repairs, kind == stripe.Repair
 	return v.do(op)
 }
 
@@ -58,7 +60,7 @@ func (v *Volume) DeleteFragment(key blob.Key, cookie blob.Cookie) (size int64, e
 // judgeFragment is called in the turn that appends the operation.
 func (v *Volume) judgeFragment(op *operation) {
 	c, fid := v.Column(), blob.FileID{Key: op.Needle.Key, Cookie: op.Needle.Cookie}
-	refusal := stripe.Admit(c, c.Epoch, op.fragment)
+	refusal := stripe.Admit(c, cmp.Or(op.epoch, c.Epoch), op.fragment)
 	switch {
 	case refusal != nil:
 	case op.Delete:
@@ -89,7 +91,7 @@ func (v *Volume) BeginRepairs() *Repairs {
 }
 
 // Put is PutFragment with a sync. It replaces a damaged fragment. The error storage.ErrNotFound says that the fragment was deleted.
-func (r *Repairs) Put(n *storage.Needle) error { return r.v.putFragment(n, stripe.Repair, r) }
+func (r *Repairs) Put(n *storage.Needle) error { return r.v.putFragment(n, stripe.Repair, 0, r) }
 
 // End stops the recording of deletes.
 func (r *Repairs) End() {

@@ -53,7 +53,7 @@ func TestColumnSharesSyncsAndTakesNoPutAfterItsClosing(t *testing.T) {
 	var calls sync.WaitGroup
 	put := func(key blob.Key, want error) {
 		calls.Go(func() {
-			if err := v.PutFragment(fragmentOf(key, 2800<<10)); !errors.Is(err, want) {
+			if err := v.PutFragment(fragmentOf(key, 2800<<10), v.Column().Epoch); !errors.Is(err, want) {
 				t.Errorf("key %d: %v, want %v", key, err, want)
 			}
 		})
@@ -116,7 +116,7 @@ func TestColumnIsOldOrNewAfterEachFailureOfARebuild(t *testing.T) {
 			disk := vfs.NewMem()
 			s := columnSetOn(t, disk)
 			old, _ := s.CreateColumn(1, "", testColumn)
-			old.PutFragment(fragmentOf(1, 999))
+			old.PutFragment(fragmentOf(1, 999), old.Column().Epoch)
 			at := disk.OpCount() + n
 			fail(disk, at, syscall.EIO)
 			err := rebuildColumn(s, old)
@@ -171,7 +171,7 @@ func TestColumnAllocatesAheadOnLargeDisks(t *testing.T) {
 		disk := &allocating{FS: mem}
 		v, _ := columnSetOn(t, disk).CreateColumn(1, "", testColumn)
 		for key := range blob.Key(6) {
-			v.PutFragment(fragmentOf(key+1, 4<<20))
+			v.PutFragment(fragmentOf(key+1, 4<<20), v.Column().Epoch)
 		}
 		if disk.calls != calls || disk.upTo>>20 != 32*calls {
 			t.Errorf("a disk of %d bytes: %d calls up to %d", capacity, disk.calls, disk.upTo)

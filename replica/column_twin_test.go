@@ -58,8 +58,11 @@ func TestReopenedColumnKeepsItsEpoch(t *testing.T) {
 		t.Error("only a command from the present epoch to a later epoch may reopen a column")
 	}
 	v, _ = columnSetOn(t, disk.Image(vfs.LoseUnsynced, nil)).Volume(1)
-	if err := v.PutFragment(fragmentOf(1, 9)); err != nil || v.Column().Epoch != 3 {
+	if err := v.PutFragment(fragmentOf(1, 9), v.Column().Epoch); err != nil || v.Column().Epoch != 3 {
 		t.Errorf("%+v: %v", v.Column(), err)
+	}
+	if err := v.PutFragment(fragmentOf(2, 9), 1); !errors.Is(err, stripe.ErrOtherColumn) {
+		t.Errorf("a put from before the reopening: %v", err)
 	}
 	if v.Advance(wire.ColumnFormer); !errors.Is(v.ReopenColumn(3, 4), stripe.ErrFormer) {
 		t.Error("a former column is reopened")

@@ -255,6 +255,7 @@ type Decider interface {
 type operation struct {
 	storage.Change
 	fragment stripe.Operation // 0 unless it is meant for a column
+	epoch    uint64           // that the put of a fragment names. The column may be closed and reopened before its turn
 	repairs  *Repairs         // that it belongs to
 	durable  bool             // it is synced, whatever the policy
 	// short is a put that is committed with less than its answer would promise.
@@ -274,7 +275,7 @@ func (op *operation) answer(err error) {
 
 func (op *operation) release() {
 	op.Clear()
-	op.fragment, op.repairs = 0, nil
+	op.fragment, op.epoch, op.repairs = 0, 0, nil
 	op.durable, op.short, op.age, op.err = false, false, 0, nil
 	operations.Put(op)
 }

@@ -25,9 +25,13 @@ func isFragment(ctx *fasthttp.RequestCtx) bool {
 	return len(ctx.Request.Header.PeekCanonical(headerColumn)) > 0
 }
 
+func epochOf(ctx *fasthttp.RequestCtx) (uint64, error) {
+	return strconv.ParseUint(string(ctx.Request.Header.PeekCanonical(headerColumn)), 10, 64)
+}
+
 // admitFragment returns why a request for a fragment is refused. v is nil if the volume is not here.
 func admitFragment(ctx *fasthttp.RequestCtx, v *replica.Volume, op stripe.Operation) error {
-	epoch, err := strconv.ParseUint(string(ctx.Request.Header.PeekCanonical(headerColumn)), 10, 64)
+	epoch, err := epochOf(ctx)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w %s: give the epoch of the column as a decimal number", core.ErrParameter, wire.HeaderColumn)
@@ -76,7 +80,8 @@ func (s *Handler) putFragment(ctx *fasthttp.RequestCtx, path []byte) error {
 	}
 	defer s.uncountIfStuck(v, w)()
 	size := int64(len(w.needle.Data))
-	if err = s.notePut(v, size, v.PutFragment(&w.needle)); err == nil {
+	epoch, _ := epochOf(ctx) // findColumn has checked it
+	if err = s.notePut(v, size, v.PutFragment(&w.needle, epoch)); err == nil {
 		w.answer(ctx, size)
 	}
 	return err
