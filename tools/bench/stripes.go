@@ -105,7 +105,9 @@ func (s survivor) stripeJob(j stripeJob, objects []int) (p phase, err error) {
 		})
 	}
 	if n := float64(j.count); err == nil {
-		s.rows.add(j.name, j.bytes()/1e6/p.clock.Seconds())
+		if j.goal > 0 {
+			s.rows.add(j.name, j.bytes()/1e6/p.clock.Seconds())
+		}
 		fmt.Printf("  %-5s %-34s %6.1f MB/s, and %6.1f by the busiest disk; %5.1f seeks and %4.1f flushes each\n", s.name, j.name,
 			j.bytes()/1e6/p.clock.Seconds(), j.bytes()/1e6/p.busiest.Seconds(), float64(p.Seeks)/n, float64(p.Flushes)/n)
 	}
