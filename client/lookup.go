@@ -60,6 +60,10 @@ func (c *Client) locate(ctx context.Context, volume uint32, age time.Duration) (
 // startLookup renews an entry of the cache in the background. The entry stays while no master responds.
 func (c *Client) startLookup(volume uint32) <-chan singleflight.Result {
 	return c.lookups.inFlight.DoChan(strconv.FormatUint(uint64(volume), 10), func() (any, error) {
+		// Another request may have ended since the caller has looked at the cache.
+		if e, ok := c.lookups.get(volume, c.clock.Now().Add(-min(lookupFreshness, c.cfg.LookupTTL))); ok {
+			return e, nil
+		}
 		e, err := c.askLocations(volume)
 		switch {
 		case err == nil:
