@@ -111,12 +111,7 @@ func TestCheckJudgesStripes(t *testing.T) {
 	leaked := s.leak(s.putStriped("beside")[0])
 	s.awaitFailure("fs.verify -grace=0s", leaked.FID.String(), "1 leaked chunk")
 	s.awaitShell(s.m, "fs.verify -fix -grace=0s")
-	testcluster.WaitFor(t, "the leak is deleted", func() error {
-		if _, err := s.readFragment(leaked); !errors.Is(err, client.ErrNotFound) {
-			return fmt.Errorf("a read: %v", err)
-		}
-		return nil
-	})
+	s.awaitDeleted([]codec.Chunk{leaked})
 
 	// No reader misses parity, so only the check can start its repair.
 	s.damage(s.putStriped("damaged")[2])
@@ -138,6 +133,10 @@ func TestCheckJudgesStripes(t *testing.T) {
 	}
 	s.await(http.MethodDelete, "/lost", "")
 	s.awaitShell(s.m, "fs.verify", "Clean")
+
+	// A vacuum would meet the first of the next two damages, and have it repaired.
+	s.awaitDeleted(lost)
+	s.awaitShell(s.m, "volume.vacuum -garbageThreshold=0")
 
 	// The listings have both damaged fragments, and a read has told their servers.
 	rotten := s.putStriped("rotten")

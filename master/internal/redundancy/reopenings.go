@@ -55,7 +55,7 @@ func (o *Openings) takeReopening(step *plan.SetStep) error {
 	async.Each(c.term.Clock, len(errs), func(i int) { _, errs[i] = o.sets.send(&step.Orders[i], "") })
 	// A column whose new epoch is recorded before its report would seem lost.
 	if !c.askForReports(step.Record.Holders()) {
-		errs = append(errs, errors.New("a holder does not report"))
+		errs[0] = cmp.Or(errs[0], errors.New("a holder does not report"))
 	}
 	err := cmp.Or(errs...)
 	if err == nil {
