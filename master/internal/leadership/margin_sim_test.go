@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
@@ -74,6 +75,12 @@ func (s *simStore) watchMargin(id uint32, step string) (check func()) {
 
 func (s *simStore) checkDrop(id uint32, member string) {
 	if v, ok := s.Machine.Volume(blob.VolumeID(id)); ok {
-		s.checkMargin(v, s.marginOf(v, ""), s.marginOf(v, member), "leaving out "+member)
+		var codes []uint64
+		for _, name := range v.Members {
+			if c := s.byName[string(name)].copies[id]; c != nil {
+				codes = append(codes, c.Code)
+			}
+		}
+		s.checkMargin(v, s.marginOf(v, ""), s.marginOf(v, member), fmt.Sprintf("leaving out %s of %s, which have the codes %d,", member, v.Members, codes))
 	}
 }

@@ -39,6 +39,9 @@ func (d *decision) mayDeleteCopy(on *Server) error {
 		if keeps -= t.lacks; d.holdsApart(on, d.locations(on.Name)) {
 			return errors.New("the other copies are too close together for its replication")
 		}
+		if m := d.weakerMember(on.Name); m != nil {
+			return fmt.Errorf("%s %w: its copy needs shards that are missing", d.Server(m.Name).Address, errLags)
+		}
 	case on.Name == t.To && t.Withdrawn && d.isUnfinished() && d.Members[0].Reported:
 		return nil // all that it has came from the primary
 	case o == nil || !d.Owns(o) || t.IsOpen() && on.Name != t.From:
@@ -65,6 +68,15 @@ func (d *decision) mayDeleteCopy(on *Server) error {
 		return errOlder
 	}
 	return d.areSound(keeps, on.Name)
+}
+
+// weakerMember returns a member, apart from one, that reads from an incomplete code while other members have plain copies. Such a member
+// does not replace a plain copy. It returns nil if the shards can't be rebuilt: the group then has to settle, so that all copies become plain.
+func (d *decision) weakerMember(but state.ServerID) *Member {
+	if d.stuck || d.all(func(m *Member) bool { return m.Code != 0 }) || newCoded(d).count(intact) == len(d.record.Code.Holders) {
+		return nil
+	}
+	return d.first(func(m *Member) bool { return m.Name != but && m.Code != 0 })
 }
 
 var errOlder = fmt.Errorf("%w: its last copy is older than the volume was: volume.list shows what to do", node.ErrRefused)

@@ -202,3 +202,20 @@ func TestPlainCopyStaysUntilAllShardsAreThere(t *testing.T) {
 		t.Errorf("%+v", Decide(f).Steps)
 	}
 }
+
+// A member that joins during a compaction gets a coded copy, and the other members then become plain.
+func TestPlainMemberStaysWhileANewMemberDependsOnMissingShards(t *testing.T) {
+	f := codedFacts()
+	f.Members, f.Volume.Members = append(f.Members, f.Members[1]), append(f.Volume.Members, "s3")
+	f.Members[0].Code, f.Members[1].Code, f.Members[2].Name = 0, 0, "s3"
+	leave := func() error { return (&decision{Facts: f, record: f.Volume.Coding()}).mayDelete(f.copyOn("s1")) }
+	if err := leave(); err != nil {
+		t.Errorf("with all shards: %v", err)
+	}
+	if f.Shards = f.Shards[:2]; leave() == nil {
+		t.Error("the volume is left with one plain copy, and with shards that survive no loss")
+	}
+	if f.Members[2].Code = 0; leave() != nil {
+		t.Errorf("with plain copies only: %v", leave())
+	}
+}
