@@ -19,7 +19,7 @@ type CompactOptions struct {
 	// Turn is called before the disk reads or writes so many bytes below the floor, also concurrently. It may be nil. Its error ends the
 	// compaction.
 	Turn storage.Pace
-	// Runs takes the place of Turn where the log is read or written without gaps. It may be nil.
+	// Runs takes the place of Turn. It may be nil.
 	Runs vfs.Runs
 	// AsOf leaves out what has expired by then, by its append time; zero keeps it. What an earlier compaction has left
 	// out stays out.

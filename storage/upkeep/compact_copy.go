@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"time"
 
 	"weed/internal/disk/vfs"
@@ -37,21 +38,6 @@ func (x *compaction) liveAtFloor() (*index.Map, error) {
 	return m, rows.Err
 }
 
-// inTurns is a file whose reads wait for their turn.
-type inTurns struct {
-	vfs.File
-	turn storage.Pace // may be nil
-}
-
-func (f inTurns) ReadAt(p []byte, offset int64) (int, error) {
-	if f.turn != nil {
-		if err := f.turn(len(p)); err != nil {
-			return 0, err
-		}
-	}
-	return f.File.ReadAt(p, offset)
-}
-
 // wideWindowBytes holds the record of a chunk of the default size. A record that is longer than the window is read twice.
 const wideWindowBytes = 4<<20 + 64<<10
 
@@ -66,14 +52,46 @@ func (x *compaction) copyLive() error {
 	if err != nil {
 		return err
 	}
-	scanner := record.NewScanner(inTurns{x.from.Dat, x.options.Turn}, x.from.Super.Version, x.read)
-	if _, coded := x.v.Coding(); coded {
-		scanner.Window = make([]byte, min(wideWindowBytes, x.read))
-	}
+	log := &inPass{File: x.from.Dat}
+	scanner := &record.Scanner{File: log, Version: x.from.Super.Version, Window: make([]byte, min(wideWindowBytes, x.read))}
 	x.trail = erasure.NewTrail(x.read)
 	x.origin.Sum, x.origin.Skipped = 0, max(x.origin.Floor-x.from.Super.Length(), 0)
-	for key, loc := range live.ByOffset(0, uint64(x.read/record.Alignment)) {
-		e := idxfile.Entry{Key: key, Offset: loc.Offset, Size: int32(loc.Size)}
+	for run := range x.inRuns(live) {
+		scanner.End = min(run[len(run)-1].End(scanner.Version), x.read) // so the window takes in no garbage after the run
+		log.pass = vfs.Pass{Begin: run[0].At(), End: scanner.End, Runs: x.options.Runs}
+		if err := x.copyRun(scanner, run); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// seekBytes is about what a spinning disk reads in the time of a short seek.
+const seekBytes = 512 << 10
+
+// inRuns yields the live records in groups that are worth one read of the disk. A group is valid until the next group.
+func (x *compaction) inRuns(live *index.Map) iter.Seq[[]idxfile.Entry] {
+	return func(yield func([]idxfile.Entry) bool) {
+		var run []idxfile.Entry
+		version := x.from.Super.Version
+		for key, loc := range live.ByOffset(0, uint64(x.read/record.Alignment)) {
+			e := idxfile.Entry{Key: key, Offset: loc.Offset, Size: int32(loc.Size)}
+			if len(run) > 0 && (e.At()-run[len(run)-1].End(version) > seekBytes || e.End(version)-run[0].At() > vfs.RunBytes) {
+				if !yield(run) {
+					return
+				}
+				run = run[:0]
+			}
+			run = append(run, e)
+		}
+		if len(run) > 0 {
+			yield(run)
+		}
+	}
+}
+
+func (x *compaction) copyRun(scanner *record.Scanner, run []idxfile.Entry) error {
+	for _, e := range run {
 		r, verdict, err := scanner.Check(e.At())
 		if err != nil || verdict != record.Good || !e.Matches(r.Header) {
 			return x.damaged(e.At(), err)
