@@ -20,14 +20,28 @@ type usage struct {
 	losses      int
 	vacuums     space.Vacuums
 	recoding    map[state.ServerID]bool // the holders of coded volumes that are due for a vacuum
+	garbage     map[directory]uint64    // in copies and columns
 	vacuumBytes uint64                  // the size of the volumes that are due for a vacuum
+}
+
+type directory struct {
+	server  state.ServerID
+	ordinal int
+}
+
+// garbageOn returns the garbage that is known to be on one disk. Shards count only where the server has no other disk.
+func (u *usage) garbageOn(at directory) uint64 {
+	if s := u.of(at.server); len(s.Disks) == 1 {
+		return s.GarbageBytes
+	}
+	return u.garbage[at]
 }
 
 // addUsage adds the volume servers that are up, and all figures that need a pass over the volumes.
 func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 	t := h.Term
 	u := usage{Overview: o, servers: map[state.ServerID]*wire.ServerOverview{}, losses: t.Machine.Survive().Losses, vacuums: h.Redundancy.Freeing.Vacuums(),
-		recoding: map[state.ServerID]bool{}}
+		recoding: map[state.ServerID]bool{}, garbage: map[directory]uint64{}}
 	var names []state.ServerID
 	t.Tree.WalkServers(func(s topology.ServerStatus) {
 		_, shardBytes := h.Redundancy.ShardsOn(state.ServerID(s.Name))
@@ -60,7 +74,8 @@ func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 		s.Disks = h.Health.Growth.Forecast(string(name), s.Disks, s.GarbageBytes, t.Now())
 		for i := range s.Disks {
 			d := &s.Disks[i]
-			d.Freeing = d.ShortBytes > 0 && d.ShortBytes < s.GarbageBytes && (u.vacuums.Freeing[string(name)] || u.recoding[name] && h.Redundancy.Freeing.Pace() > 0)
+			d.Freeing = d.ShortBytes > 0 && d.ShortBytes < u.garbageOn(directory{name, i}) &&
+				(u.vacuums.Freeing[string(name)] || u.recoding[name] && h.Redundancy.Freeing.Pace() > 0)
 		}
 	}
 	return u.vacuumBytes
@@ -121,6 +136,7 @@ func (u *usage) addCopy(server state.ServerID, info wire.VolumeInfo, v *state.Vo
 		info.SizeBytes -= min(info.SizeBytes, info.ShardedBytes)
 		info.DeletedByteCount = uint64(share * float64(info.SizeBytes))
 	}
+	u.garbage[directory{server, info.Disk}] += info.DeletedByteCount
 	if u.of(server).Add(&info); share >= u.GarbageThreshold {
 		u.DueBytes += info.DeletedByteCount
 	}
