@@ -1,6 +1,7 @@
 package boltkv
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 
@@ -16,6 +17,26 @@ type flush struct {
 	seeds   [kv.Tables]seed
 	scanned [passes]uint64 // what the transaction adds to the sum of each pass
 	fill    float64        // page fill factor when a file is copied; otherwise 0
+	added   [kv.Tables]additions
+}
+
+// additions counts the new rows of a table, and the gaps between old rows that they go into.
+type additions struct {
+	rows, gaps int
+	gapEnd     []byte // the old key after the last new row; valid as long as the snapshot
+}
+
+func (a *additions) note(nextKey []byte) {
+	if a.rows++; a.rows == 1 || !bytes.Equal(nextKey, a.gapEnd) {
+		a.gaps, a.gapEnd = a.gaps+1, nextKey
+	}
+}
+
+// areOrdered reports whether the rows come in long runs, as names do that count up or begin with a time. No later row goes between
+// such rows, so a page that is split in the middle would stay half empty.
+func (a *additions) areOrdered() bool {
+	const leastRun = 16
+	return a.rows > leastRun*a.gaps
 }
 
 // apply writes rows into the file in one transaction. to is the file's new point, or nil to keep the current point.
@@ -64,6 +85,8 @@ func (w *flush) prepare(s *snapshot, writes []kv.Write) error {
 			if row.Value == nil {
 				c.checkSiblings()
 			}
+		} else if row.Value != nil {
+			w.added[row.Table].note(c.key)
 		}
 		if c.err != nil {
 			return c.err
@@ -91,6 +114,8 @@ func (w *flush) write(tx *bbolt.Tx, writes []kv.Write) error {
 				tables[row.Table].FillPercent = 1 // bodies are added at the end, and never grow
 			} else if w.fill != 0 {
 				tables[row.Table].FillPercent = w.fill
+			} else if w.added[row.Table].areOrdered() {
+				tables[row.Table].FillPercent = copyFill
 			}
 		}
 		if err := w.writeRow(tables[row.Table], row); err != nil {

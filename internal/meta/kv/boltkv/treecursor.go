@@ -12,6 +12,7 @@ type treeCursor struct {
 	depth  int             // index of the current leaf in path
 	visit  func(*treePage) // called for each page below the root when it is read; may be nil
 	broken error           // the error from reading the root
+	ahead  readAhead
 	// The current entry. key is nil at the end and after an error.
 	key, value []byte
 	err        error
@@ -100,6 +101,9 @@ func (c *treeCursor) descend() {
 	// After a nearby seek, the page is already loaded and checked.
 	if s.id == id && id != 0 && bytes.Equal(s.key(0), first) {
 		return
+	}
+	if s.leaf { // all leaves have the same depth
+		c.pages.prefetch(c.ahead.next(parent))
 	}
 	if c.err = c.pages.read(id, &s.treePage); c.err == nil {
 		if s.count == 0 || !bytes.Equal(s.key(0), first) || c.pages.thorough && !s.isOrdered(first, s.limit) {
