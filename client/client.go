@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"weed/internal/security/trust"
+	"weed/internal/wire"
 )
 
 // Config tells how a Client works. The zero value of every field but Masters means its default.
@@ -138,6 +139,7 @@ type Client struct {
 	login   string // the Authorization field with the key, "" for none
 
 	clusterClosed atomic.Pointer[closedAnswer]
+	s3Keys        atomic.Pointer[wire.S3KeysUpdate] // the last response, with all records
 
 	root      context.Context // ends with Close; the shared lookups run under it
 	cancel    context.CancelFunc

@@ -1,11 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"github.com/valyala/fasthttp"
 
@@ -17,15 +19,21 @@ var ErrS3KeysChanged = errors.New("the keys of S3 clients have changed meanwhile
 
 // S3Keys asks the masters for the records of all access keys for S3 clients, whose secrets are sealed. It returns known
 // itself if nothing has changed since; the zero value knows nothing. Package s3/keyring opens the records.
+//
+// The client keeps the records, and fetches only their changes. So the caller must not change the result.
 func (c *Client) S3Keys(ctx context.Context, known wire.S3Keys) (wire.S3Keys, error) {
-	var now wire.S3Keys
-	if err := c.askMaster(ctx, wire.PathS3Keys+known.Query(), &now); err != nil {
+	last := cmp.Or(c.s3Keys.Load(), &wire.S3KeysUpdate{})
+	var now wire.S3KeysUpdate
+	if err := c.askMaster(ctx, wire.PathS3Keys+last.Query()+"&history="+url.QueryEscape(last.History), &now); err != nil {
 		return known, fmt.Errorf("list the keys of S3 clients: %w", lacksS3Keys(err))
 	}
-	if now.Same(&known) {
+	if now.Partial || now.History == "" && now.Same(&last.S3Keys) { // masters up to 0.6.0 send all records or none
+		now.Complete(last.S3Keys)
+	}
+	if c.s3Keys.Store(&now); now.Same(&known) {
 		return known, nil
 	}
-	return now, nil
+	return now.S3Keys, nil
 }
 
 // PutS3Key writes the record of an access key if the keys are at a revision: see S3Keys. Errors: ErrS3KeysChanged.

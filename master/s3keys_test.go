@@ -3,6 +3,7 @@ package master
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"strings"
 	"testing"
@@ -167,5 +168,37 @@ func TestFirstReleaseJoinsUntilTheFirstKey(t *testing.T) {
 	}
 	if err := leader.m.node.Lineage.Admit(0); !errors.Is(err, node.ErrLaterFormat) || leader.m.node.Lineage.Admit(1) != nil {
 		t.Error(err)
+	}
+}
+
+func TestS3KeysTravelAsChanges(t *testing.T) {
+	t.Parallel()
+	own := secret.New()
+	address := trio(t, func(c *Config) { c.Guard = &httpx.Guard{Trust: trust.New(own, trust.Recognised)} })[1].cfg.Address
+	writer, seldom := holderOf(t, own, address), holderOf(t, own, address)
+	rng := rand.New(rand.NewPCG(1, 2))
+	var all wire.S3KeysUpdate
+	for i := range 60 {
+		before, key := all, wire.S3Key{AccessKey: fmt.Sprint("K", rng.IntN(9)), Identity: "a", Secret: []byte{byte(i)}}
+		var err error
+		if rng.IntN(3) == 0 {
+			err = writer.RemoveS3Key(t.Context(), before.Revision, key.AccessKey)
+		} else {
+			err = writer.PutS3Key(t.Context(), before.Revision, key)
+		}
+		var change wire.S3KeysUpdate
+		all = wire.S3KeysUpdate{}
+		err = errors.Join(err, writer.GetJSON(t.Context(), address, wire.PathS3Keys+before.Query()+"&history="+before.History, &change),
+			writer.GetJSON(t.Context(), address, wire.PathS3Keys+before.Query()+"&history=another", &all))
+		if err != nil || all.Partial || change.History == before.History && len(change.Keys)+len(change.Removed) != int(change.Revision-before.Revision) {
+			t.Fatalf("one change is sent as %+v, and for another history as %+v: %v", change, all, err)
+		}
+		reader := writer
+		if i%7 == 0 {
+			reader = seldom
+		}
+		if got, err := reader.S3Keys(t.Context(), wire.S3Keys{}); err != nil || fmt.Sprint(got) != fmt.Sprint(all.S3Keys) {
+			t.Fatalf("a client has %v, and the masters have %v: %v", got, all.S3Keys, err)
+		}
 	}
 }

@@ -45,6 +45,7 @@ func (m *masters) change(revision uint64, name string, with ...wire.S3Key) error
 	}
 	m.now.Revision++
 	m.now.Keys = append(slices.DeleteFunc(slices.Clone(m.now.Keys), func(k wire.S3Key) bool { return k.AccessKey == name }), with...)
+	slices.SortFunc(m.now.Keys, func(a, b wire.S3Key) int { return strings.Compare(a.AccessKey, b.AccessKey) })
 	return nil
 }
 

@@ -25,14 +25,12 @@ import (
 type masters struct {
 	now     wire.S3Keys
 	changes int // that succeed before all others fail; negative for no limit
-	lists   int // answers with all records
 }
 
 func (m *masters) S3Keys(_ context.Context, known wire.S3Keys) (wire.S3Keys, error) {
 	if m.now.Same(&known) {
-		return wire.S3Keys{Cluster: known.Cluster, Revision: known.Revision}, nil
+		return known, nil
 	}
-	m.lists++
 	return m.now, nil
 }
 
@@ -160,8 +158,8 @@ func TestRepeatedImport(t *testing.T) {
 	if _, err := Import(t.Context(), c.Records, identities(t), Options{}); !errors.Is(err, format.ErrOld) {
 		t.Fatalf("before the upgrade: %v", err)
 	}
-	if r := c.run(identities(t), Options{}); r.Written != 8 || c.masters.lists != 2 {
-		t.Errorf("%+v, with %d lists of all records", r, c.masters.lists)
+	if r := c.run(identities(t), Options{}); r.Written != 8 {
+		t.Errorf("%+v", r)
 	}
 	c.rights("RW,R,R", "ann", "bob", "svc")
 	if r := c.run(identities(t), Options{}); r.Written+r.Removed > 0 {

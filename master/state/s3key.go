@@ -46,6 +46,14 @@ func (s *S3Keys) find(accessKey string) (int, bool) {
 	return slices.BinarySearchFunc(s.Keys, accessKey, func(k *S3Key, key string) int { return strings.Compare(k.AccessKey, key) })
 }
 
+// Key returns nil if there is no such record.
+func (s *S3Keys) Key(accessKey string) *S3Key {
+	if i, found := s.find(accessKey); found {
+		return s.Keys[i]
+	}
+	return nil
+}
+
 // PutS3Key writes the record of an access key, in the place of the one that it may have, if the keys are at a revision.
 // Result: the revision afterwards; ErrS3KeysChanged, ErrExhausted. A record that is there just so is left so, at any
 // revision: a repetition.

@@ -1,8 +1,6 @@
 package keyring
 
 import (
-	"maps"
-
 	"weed/internal/security/auth"
 	"weed/internal/wire"
 )
@@ -13,21 +11,11 @@ import (
 // maxAncestors bounds the work for a key, also if the parents form a cycle.
 const maxAncestors = 32
 
-// bindDerived ends the keys whose ancestors do not work, and gives the other derived keys the earliest expiry of their ancestors.
-func (r *Ring) bindDerived(next *opened) {
-	bound := map[string]credential{}
-	for name, key := range next.all.records {
-		if c := next.keys[name]; key.Parent != "" && c.who != nil {
-			bound[name] = r.boundTo(next, key.Parent, c)
-		}
-	}
-	maps.Copy(next.keys, bound)
-}
-
-func (r *Ring) boundTo(now *opened, parent string, c credential) credential {
+// boundTo ends a key whose ancestors do not work, and gives any other key the earliest expiry of its ancestors.
+func (o *opened) boundTo(parent string, c credential) credential {
 	for range maxAncestors {
-		p, valid := r.parent(now, parent)
-		record, stored := now.all.records[parent]
+		p, valid := o.ring.parent(o.unbound(parent), parent)
+		record, stored := o.all.lookup(parent)
 		// A narrowing policy or a configuration can take away the rights with which the parent has created this key.
 		if !valid || record.Narrowed || !stored && !p.who.May(auth.Administer, "") {
 			break

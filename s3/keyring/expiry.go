@@ -46,14 +46,6 @@ func hasPassed(expires time.Time) bool { return !expires.IsZero() && !time.Now()
 // Expired reports whether the key is refused because its time is over.
 func (k *Key) Expired() bool { return hasPassed(k.Expires) }
 
-// credential returns what the masters keep about a key. An expired key looks like a disabled key.
-func (o *opened) credential(accessKey string) (c credential, kept bool) {
-	if c, kept = o.keys[accessKey]; hasPassed(c.expires) {
-		return credential{}, true
-	}
-	return c, kept
-}
-
 // Issue creates a key that is refused from expires on. The zero time means never.
 //
 // A key without actions gets the rights of the user with that name. A key with actions must not have the name of a user, because

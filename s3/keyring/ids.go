@@ -43,7 +43,7 @@ func (r *Ring) holderID(name string) (id string, isHeld bool) {
 	if all == nil || len(all.traces) == 0 || access.NameOf(name) != name && !strings.Contains(name, ":") {
 		return name, true
 	}
-	if _, isHeld = all.held[User.record(name)]; isHeld || !strings.Contains(name, ":") {
+	if isHeld = all.held()[User.record(name)]; isHeld || !strings.Contains(name, ":") {
 		id = all.traces.id(name)
 	} else {
 		provider, _, _ := strings.Cut(name, ":")
@@ -51,7 +51,7 @@ func (r *Ring) holderID(name string) (id string, isHeld bool) {
 			return name, true
 		}
 		id = all.traces.webID(name)
-		_, isHeld = all.held[Provider.record(provider)]
+		isHeld = all.held()[Provider.record(provider)]
 	}
 	if id != name && (name == access.Root || cmp.Or(r.cfg.Own, noIdentities).HasAccount(name)) { // these keep their ids
 		return name, true

@@ -42,6 +42,7 @@ func (m *fakeMasters) S3Keys(_ context.Context, known wire.S3Keys) (wire.S3Keys,
 	m.lists++
 	now := m.now
 	now.Cluster, now.Keys = "c", slices.Clone(now.Keys)
+	slices.SortFunc(now.Keys, func(a, b wire.S3Key) int { return strings.Compare(a.AccessKey, b.AccessKey) })
 	return now, nil
 }
 

@@ -128,7 +128,7 @@ func (r *Ring) Share(ctx context.Context) (shared []wire.S3Key, _ error) {
 
 // Adopt makes the records of another site local, so that they have their full rights.
 func (r *Ring) Adopt(ctx context.Context, site string) error {
-	records := r.Records().Batch()
+	records := r.Records()
 	list, _, err := records.openAll(ctx)
 	for i := 0; i < len(list) && err == nil; i++ {
 		if list[i].site() != site {

@@ -23,6 +23,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weed/client"
@@ -40,7 +41,7 @@ const hashMark = "\x00"
 // ErrNoKey says that there is no such access key.
 var ErrNoKey = errors.New("there is no such access key")
 
-// Masters keep the records. *client.Client is one.
+// Masters keep the records, and return them in the order of their access keys. *client.Client is one.
 type Masters interface {
 	S3Keys(ctx context.Context, known wire.S3Keys) (wire.S3Keys, error)
 	PutS3Key(ctx context.Context, revision uint64, key wire.S3Key) error
@@ -52,8 +53,12 @@ type Records struct {
 	Masters Masters
 	Secret  *secret.Secret // nil: secrets stay closed, and no key can be made
 
-	imports bool // see ForImport
+	imports bool          // see ForImport
+	opens   *atomic.Int64 // counts the records that were unsealed; may be nil
 }
+
+// Batch returns a copy of the Records. Many changes in a row need nothing more, because a client fetches only the records that have changed.
+func (r *Records) Batch() *Records { return new(*r) }
 
 // Key is an access key with what the masters have on record of it.
 type Key struct {
@@ -96,6 +101,9 @@ func (r *Records) open(k *wire.S3Key) Key {
 	if r.Secret == nil {
 		key.Err = errNoSecret
 		return key
+	}
+	if r.opens != nil {
+		r.opens.Add(1)
 	}
 	text, err := r.Secret.Open(purpose, k.Secret, about(k))
 	if key.Err = cmp.Or(err, refusal); key.Err != nil {
@@ -188,15 +196,14 @@ func (fullError) Error() string {
 
 func (fullError) Unwrap() error { return client.ErrNoSpace }
 
+// usedRecords leaves out the traces of deletions.
+func usedRecords(now *wire.S3Keys) int {
+	return len(now.Keys) - len(withPrefix(now, wire.RetiredPrefix))
+}
+
 // store keeps space for the traces of deletions, so that each deletion frees a record.
 func (r *Records) store(ctx context.Context, now *wire.S3Keys, record wire.S3Key) error {
-	others := 0
-	for i := range now.Keys {
-		if name := now.Keys[i].AccessKey; name != record.AccessKey && !wire.IsRetired(name) {
-			others++
-		}
-	}
-	if _, missing := find(now, record.AccessKey); missing != nil && others >= maxRecords-retiredRecords {
+	if _, missing := find(now, record.AccessKey); missing != nil && usedRecords(now) >= maxRecords-retiredRecords {
 		return fullError{}
 	}
 	return r.Masters.PutS3Key(ctx, now.Revision, record)
@@ -257,11 +264,18 @@ func findKey(in *wire.S3Keys, accessKey string) (wire.S3Key, error) {
 }
 
 func find(in *wire.S3Keys, accessKey string) (wire.S3Key, error) {
-	i := slices.IndexFunc(in.Keys, func(k wire.S3Key) bool { return k.AccessKey == accessKey })
-	if i < 0 {
+	i, found := in.Search(accessKey)
+	if !found {
 		return wire.S3Key{}, fmt.Errorf("%w: %s", ErrNoKey, accessKey)
 	}
 	return in.Keys[i], nil
+}
+
+// withPrefix returns the records whose names begin with a text.
+func withPrefix(in *wire.S3Keys, prefix string) []wire.S3Key {
+	from, _ := in.Search(prefix)
+	to, _ := in.Search(prefix + "\xff")
+	return in.Keys[from:to]
 }
 
 // change makes a change for the present revision, and once more for the next one when somebody was faster.

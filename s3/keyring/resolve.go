@@ -7,19 +7,56 @@ import (
 	"slices"
 	"sync"
 
+	"weed/internal/wire"
 	"weed/s3/access"
 )
 
-// directory is the opened records of one revision, by name.
+// directory is the records of one revision. It opens a record when that is first needed, so a change costs the same with any number of users.
 type directory struct {
-	records map[string]Key
-	traces  traces
-	held    map[string]struct{}            // the names in use: see heldName
+	*Snapshot
+	isOwn   func(*Key) bool                // see Ring.isOwn
+	held    func() map[string]bool         // the names in use: see heldName. It reads them once
 	mirrors func(site, bucket string) bool // see Ring.Confine
 	web     func() webRecords              // reads them once
 
 	mu       sync.Mutex                // temporary keys are resolved during requests
 	policies map[string]*access.Policy // those that were read
+}
+
+func (r *Ring) newDirectory(now wire.S3Keys, opener *Records) *directory {
+	d := &directory{Snapshot: &Snapshot{now: now, opener: *opener, traces: readTraces(&now)}, isOwn: r.isOwn, mirrors: r.isMirror,
+		policies: map[string]*access.Policy{}}
+	d.web, d.held = sync.OnceValue(d.readWeb), sync.OnceValue(d.readHeld)
+	return d
+}
+
+// hides reports whether a mirrored record gives way to the configuration. Gateways may have different configurations.
+func (d *directory) hides(k *Key) bool { return k.IsMirrored() && d.isOwn(k) }
+
+// lookup returns the zero Key if there is no such record.
+func (d *directory) lookup(name string) (_ Key, found bool) {
+	if i, stored := d.now.Search(name); stored {
+		if k := d.open(&d.now.Keys[i]); !d.hides(k) {
+			return *k, true
+		}
+	}
+	return Key{}, false
+}
+
+func (d *directory) record(name string) Key {
+	k, _ := d.lookup(name)
+	return k
+}
+
+func (d *directory) readHeld() map[string]bool {
+	held := make(map[string]bool, len(d.now.Keys))
+	var withoutSecret Records // the fields are enough
+	for i := range d.now.Keys {
+		if k := &d.now.Keys[i]; !d.hides(new(withoutSecret.open(k))) {
+			held[heldName(k)] = true
+		}
+	}
+	return held
 }
 
 // identity returns what the holder of a key may do, or a user without one: the actions of the key, and all that its user has.
@@ -32,7 +69,7 @@ func (d *directory) identity(k *Key) (*access.Identity, error) {
 	if isKey(k.AccessKey) {
 		actions = slices.Clone(k.Actions)
 	}
-	if _, isUser := d.records[User.record(k.Identity)]; isUser {
+	if _, isUser := d.lookup(User.record(k.Identity)); isUser {
 		needed = append(needed, User.record(k.Identity))
 	}
 	who, err := d.resolve(k.Identity, d.traces.id(k.Identity), actions, needed)
@@ -58,7 +95,7 @@ func (d *directory) resolve(name, id string, actions, needed []string) (*access.
 	var policies []*access.Policy
 	site := "" // another site can change a mirrored record, so a local user that has one is confined, too
 	for i := 0; i < len(needed); i++ {
-		record, found := d.records[needed[i]]
+		record, found := d.lookup(needed[i])
 		if errors.Is(record.Err, errLaterRelease) {
 			return nil, fmt.Errorf("%s: %w", needed[i], record.Err)
 		}

@@ -61,11 +61,7 @@ type traces map[string]trace
 
 func readTraces(now *wire.S3Keys) traces {
 	all := traces{}
-	for i := range now.Keys {
-		k := &now.Keys[i]
-		if !wire.IsRetired(k.AccessKey) {
-			continue
-		}
+	for _, k := range withPrefix(now, wire.RetiredPrefix) {
 		t := trace{k.CreatedSecond, make(map[string]string, len(k.Actions))}
 		for _, action := range k.Actions {
 			if suffix, isDefault := strings.CutPrefix(action, otherNames); isDefault {

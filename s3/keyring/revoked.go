@@ -51,7 +51,7 @@ func (s *Snapshot) UserWasDeleted(name string) bool {
 	return s.traces.wasDeleted("", User.record(name))
 }
 
-// ForImport is Batch for an import, which repeats the changes of another store. Its changes do not count as the revocations of an
+// ForImport returns the Records for an import, which repeats the changes of another store. Its changes do not count as the revocations of an
 // administrator, so a later import may undo them.
 func (r *Records) ForImport() *Records {
 	batch := r.Batch()
@@ -112,21 +112,21 @@ func (t trace) keepTombstones(into map[string]string, n int) {
 // deletion of a stored key would bring back the rights that the configuration gives to the same key.
 func (r *Ring) refuseConfigured(next, before *opened) {
 	refuse := func(name, remedy string) {
-		if _, stored := next.all.records[name]; stored {
+		if _, stored := next.all.lookup(name); stored {
 			return
 		}
 		c := credential{}
 		if name == anonymousRecord {
 			c.who = nobody
 		}
-		next.keys[name] = c
-		if _, known := before.keys[name]; !known {
+		next.revoked[name] = c
+		if _, known := before.revoked[name]; !known {
 			r.log.Warn("an identity of this server's configuration is refused, because an administrator has revoked it", "name", name, "remedy", remedy)
 		}
 	}
 	own := cmp.Or(r.cfg.Own, noIdentities)
 	for accessKey, who := range own.All() {
-		user := next.all.records[User.record(who.Name)]
+		user := next.all.record(User.record(who.Name))
 		if next.all.traces.wasDeleted("", accessKey) {
 			refuse(accessKey, "configure another access key, or store this key again with s3.key.create -accessKey")
 		} else if user.Err == nil && user.isDisabled() && who.Name != access.Root {

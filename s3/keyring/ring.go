@@ -15,7 +15,6 @@ import (
 	"weed/internal/security/secret"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
-	"weed/internal/wire"
 	"weed/s3/access"
 )
 
@@ -40,25 +39,6 @@ type Ring struct {
 	away *outage.Outage // of the masters
 
 	refreshing sync.Mutex // so that an older answer never replaces a newer one
-}
-
-// opened are the records of one revision. They never change.
-type opened struct {
-	records  wire.S3Keys
-	with     *secret.Secret
-	keys     map[string]credential // also of users, by the names of their records
-	all      *directory            // nil until the masters have answered
-	sessions sessionCache
-}
-
-type credential struct {
-	secret  string           // "" signs nothing
-	hash    []byte           // of the secret; nil logs nobody in
-	who     *access.Identity // nil: the key is disabled
-	expires time.Time        // zero for never
-	// created is when the key and its user were created. Disabling moves that time by a second: see stamp.
-	created  [2]int64
-	narrowed bool // see Key
 }
 
 // patience is how long the masters may take for an answer.
@@ -126,7 +106,7 @@ func (r *Ring) Of(accessKey string) *access.Identity {
 	if _, found := own.Secret(accessKey); found && !kept {
 		return own.Of(accessKey)
 	}
-	return cmp.Or(now.keys[anonymousRecord].who, own.Of(""))
+	return cmp.Or(now.who(anonymousRecord), own.Of(""))
 }
 
 var (
@@ -138,15 +118,15 @@ var (
 // Named returns the identity of a user, or else of the only key with that name. It returns nil if there is none.
 func (r *Ring) Named(name string) (who *access.Identity) {
 	now := r.now.Load()
-	if user := now.keys[User.record(name)].who; user != nil {
+	if user := now.who(User.record(name)); user != nil {
 		return user
 	}
-	for _, c := range now.keys {
-		if c.who != nil && c.who.Name == name {
+	for i := range now.records.Keys {
+		if k := &now.records.Keys[i]; k.Identity == name && now.who(k.AccessKey) != nil {
 			if who != nil { // the keys may have different rights
 				return nil
 			}
-			who = c.who
+			who = now.who(k.AccessKey)
 		}
 	}
 	return cmp.Or(who, cmp.Or(r.cfg.Own, noIdentities).Named(name))
@@ -158,7 +138,7 @@ func (r *Ring) User(accessKey string) auth.User { return r.Of(accessKey) }
 // Knows implements auth.Users.
 func (r *Ring) Knows(accessKey, secret string) (bool, error) {
 	now := r.now.Load()
-	if key, token := auth.CutToken(accessKey); token != "" && now.keys != nil {
+	if key, token := auth.CutToken(accessKey); token != "" && now.all != nil {
 		c, err := r.session(key, token)
 		return err == nil && auth.Matches(c.hash, secret), nil
 	}
@@ -166,7 +146,7 @@ func (r *Ring) Knows(accessKey, secret string) (bool, error) {
 		return auth.Matches(c.hash, secret), nil
 	}
 	own := cmp.Or(r.cfg.Own, noIdentities)
-	if _, found := own.Secret(accessKey); !found && now.keys == nil {
+	if _, found := own.Secret(accessKey); !found && now.all == nil {
 		return false, errUnheard
 	}
 	return own.Knows(accessKey, secret)
@@ -259,12 +239,14 @@ func (r *Ring) secret() *secret.Secret {
 }
 
 // Records returns the records that the ring follows, with the current secret.
-func (r *Ring) Records() *Records { return &Records{Masters: r.cfg.Masters, Secret: r.secret()} }
+func (r *Ring) Records() *Records {
+	return &Records{Masters: r.cfg.Masters, Secret: r.secret(), opens: r.cfg.opens}
+}
 
 // Refresh asks the masters now, so that a change that was just made counts here at once. After a failure Run catches up.
 func (r *Ring) Refresh(ctx context.Context) { _ = r.refresh(ctx) }
 
-// refresh asks the masters whether anything has changed, and opens the records if so.
+// refresh asks the masters whether anything has changed. Each revision starts with empty caches, so no revoked right outlives it.
 func (r *Ring) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -273,43 +255,16 @@ func (r *Ring) refresh(ctx context.Context) error {
 	before := r.now.Load()
 	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
 	opener := r.Records()
-	if err != nil || before.keys != nil && records.Same(&before.records) && before.with == opener.Secret {
+	if err != nil || before.all != nil && records.Same(&before.records) && before.with == opener.Secret {
 		return err
 	}
-	all := &directory{records: make(map[string]Key, len(records.Keys)), policies: map[string]*access.Policy{},
-		mirrors: r.isMirror, traces: readTraces(&records), held: map[string]struct{}{}}
-	for i := range records.Keys {
-		key := opener.open(&records.Keys[i])
-		if key.site() != "" && r.isOwn(&key) { // gateways may have different configurations
-			continue
-		}
-		all.held[heldName(&records.Keys[i])], all.records[key.AccessKey] = struct{}{}, key
-	}
-	all.web = sync.OnceValue(all.readWeb)
-	next := &opened{records: records, with: opener.Secret, all: all, keys: make(map[string]credential, len(records.Keys))}
-	for name, key := range all.records {
-		if key.Disabled {
-			next.keys[name] = credential{}
-			continue
-		}
-		if !isKey(name) && name != User.record(key.Identity) {
-			continue
-		}
-		who, err := all.identity(&key)
-		if errors.Is(err, errDisabled) {
-			next.keys[name] = credential{}
-			continue
-		} else if err != nil {
-			r.log.Error("a key or a user is refused: restore the secret that it was created with, or delete it", "name", name, "err", err)
-			continue
-		}
-		if key.Secret != "" {
-			key.Hash = auth.Hash(key.Secret)
-		}
-		next.keys[name] = credential{key.Secret, key.Hash, who, key.Expires, [2]int64{key.Created.Unix(), all.records[User.record(key.Identity)].Created.Unix()}, key.Narrowed}
-	}
+	next := &opened{records: records, with: opener.Secret, ring: r, all: r.newDirectory(records, opener), revoked: map[string]credential{}}
 	r.refuseConfigured(next, before)
-	r.bindDerived(next)
+	if before.all == nil || before.with != opener.Secret { // the operator hears of a wrong secret before a client does
+		for i := range records.Keys {
+			next.stored(records.Keys[i].AccessKey)
+		}
+	}
 	r.now.Store(next)
 	return nil
 }

@@ -59,11 +59,11 @@ func (c *credential) stamp() []byte {
 }
 
 // parent returns a lasting key that can sign. A narrowed key is no parent, because a session policy would replace the key's policy.
-func (r *Ring) parent(now *opened, accessKey string) (c credential, valid bool) {
+func (r *Ring) parent(stored *credential, accessKey string) (c credential, valid bool) {
 	if secret, found := r.clusterSecret(accessKey); found {
 		return credential{secret: secret, who: clusterAdmin}, true
 	}
-	if c, kept := now.credential(accessKey); kept {
+	if c, kept := stored.now(); kept {
 		return c, c.secret != "" && !c.narrowed
 	}
 	own := cmp.Or(r.cfg.Own, noIdentities)
@@ -82,7 +82,7 @@ func (r *Ring) Stamp(accessKey string) string {
 // Assume returns a temporary key with the rights of a lasting key, cut by the session policies. The errors are of package s3err.
 func (r *Ring) Assume(accessKey string, terms Terms) (Session, error) {
 	now := r.now.Load()
-	c, valid := r.parent(now, accessKey)
+	c, valid := r.parent(now.stored(accessKey), accessKey)
 	if !valid {
 		return Session{}, s3err.AccessDenied.For("only a lasting key can ask for a temporary key, and only without a narrowing policy")
 	}
@@ -159,7 +159,7 @@ func (r *Ring) redeem(now *opened, t *ticket) (c credential, heldBytes int, err 
 		}
 		return c, heldBytes + c.who.BytesBeyond(nil), nil
 	}
-	parent, valid := r.parent(now, t.Parent)
+	parent, valid := r.parent(now.stored(t.Parent), t.Parent)
 	if !valid || !bytes.Equal(parent.stamp(), t.Stamp) {
 		return credential{}, 0, errEnded
 	}

@@ -24,7 +24,7 @@ func NotOfAWS(name string) error {
 
 // hasOwnPolicy reports whether a policy with a name is stored, and is not one of AWSPolicies.
 func (d *directory) hasOwnPolicy(name string) bool {
-	record, stored := d.records[Policy.record(name)]
+	record, stored := d.lookup(Policy.record(name))
 	return stored && !new(entryOf(&record)).IsOfAWS()
 }
 
@@ -46,7 +46,7 @@ type policyStamp struct {
 // stampPolicy returns the stamp of the policy that has a name now. found is false if there is none.
 func (d *directory) stampPolicy(name string) (stamp policyStamp, found bool) {
 	stamp.Suffix = d.traces.suffix(Policy.record(name))
-	record, stored := d.records[Policy.record(name)]
+	record, stored := d.lookup(Policy.record(name))
 	if !stored {
 		return stamp, AWSPolicies[name] != ""
 	}
@@ -78,7 +78,7 @@ func (d *directory) namedPolicy(t *ticket, i int) (*access.Policy, error) {
 	case then.CreatedSecond != now.CreatedSecond:
 		return nil, errEnded
 	}
-	record := d.records[Policy.record(name)]
+	record := d.record(Policy.record(name))
 	e := entryOf(&record)
 	if len(e.Policies) > 0 { // its other parts may deny something
 		return nil, s3err.InvalidToken.For("the policy %.100s is stored in several parts, and so can't be a session policy", name)

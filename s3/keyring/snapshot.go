@@ -3,22 +3,18 @@ package keyring
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
 
 	"weed/internal/wire"
 )
 
-// A Snapshot is all keys and entries at one revision.
+// A Snapshot is all keys and entries at one revision. It opens a record when that is first asked for, and may be used concurrently.
 type Snapshot struct {
-	keys    map[string][]Key // by the name of their holder
-	entries map[Kind][]*Entry
-	named   map[string]*Entry // by the name of their record
-	byKey   map[string]*Key
-	foreign map[*Entry]bool // the mirrored entries
+	now     wire.S3Keys
+	opener  Records
 	traces  traces
-	used    int // records, without those of deletions
+	keys    memo[*Key]
+	entries memo[*Entry]
 }
 
 // Snapshot asks the masters once.
@@ -27,50 +23,94 @@ func (r *Records) Snapshot(ctx context.Context) (*Snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Snapshot{keys: map[string][]Key{}, entries: map[Kind][]*Entry{}, named: map[string]*Entry{}, byKey: map[string]*Key{}, traces: readTraces(&now)}
-	s.foreign = map[*Entry]bool{}
-	s.used = len(now.Keys) - len(s.traces)
-	for i := range now.Keys {
-		if key := r.open(&now.Keys[i]); isKey(key.AccessKey) {
-			s.keys[key.Identity], s.byKey[key.AccessKey] = append(s.keys[key.Identity], key), &key
-		} else {
-			e := s.traces.entryOf(&key)
-			s.entries[e.Kind], s.named[key.AccessKey] = append(s.entries[e.Kind], &e), &e
-			if key.IsMirrored() {
-				s.foreign[&e] = true
-			}
-		}
-	}
-	return s, nil
+	return &Snapshot{now: now, opener: *r, traces: readTraces(&now)}, nil
+}
+
+func (s *Snapshot) open(record *wire.S3Key) *Key {
+	return s.keys.get(record.AccessKey, func() *Key { return new(s.opener.open(record)) })
+}
+
+func (s *Snapshot) entry(record *wire.S3Key) *Entry {
+	return s.entries.get(record.AccessKey, func() *Entry { return new(s.traces.entryOf(s.open(record))) })
 }
 
 // CheckSpace returns an error if n more records do not fit. Errors: client.ErrNoSpace.
 func (s *Snapshot) CheckSpace(n int) error {
-	if free := max(maxRecords-retiredRecords-s.used, 0); n > free {
+	if free := max(maxRecords-retiredRecords-usedRecords(&s.now), 0); n > free {
 		return fmt.Errorf("nothing was changed: this needs %d more records, and %d are free, so %w", n, free, fullError{})
 	}
 	return nil
 }
 
 // KeysOf returns the keys with a name.
-func (s *Snapshot) KeysOf(name string) []Key { return s.keys[name] }
+func (s *Snapshot) KeysOf(name string) (keys []Key) {
+	for i := range s.now.Keys {
+		if k := &s.now.Keys[i]; k.Identity == name && isKey(k.AccessKey) {
+			keys = append(keys, *s.open(k))
+		}
+	}
+	return keys
+}
 
 // Key returns nil if there is no such access key.
-func (s *Snapshot) Key(accessKey string) *Key { return s.byKey[accessKey] }
+func (s *Snapshot) Key(accessKey string) *Key {
+	if i, found := s.now.Search(accessKey); found && isKey(accessKey) {
+		return s.open(&s.now.Keys[i])
+	}
+	return nil
+}
 
 // Keys returns all keys, in the order of their access keys.
-func (s *Snapshot) Keys() []*Key {
-	return slices.SortedFunc(maps.Values(s.byKey), func(a, b *Key) int { return strings.Compare(a.AccessKey, b.AccessKey) })
+func (s *Snapshot) Keys() (keys []*Key) {
+	for i := range s.now.Keys {
+		if k := &s.now.Keys[i]; isKey(k.AccessKey) {
+			keys = append(keys, s.open(k))
+		}
+	}
+	return keys
 }
 
 // ID returns the id of the user or the keys with a name.
 func (s *Snapshot) ID(name string) string { return s.traces.id(name) }
 
 // Entries returns those of a kind.
-func (s *Snapshot) Entries(kind Kind) []*Entry { return s.entries[kind] }
+func (s *Snapshot) Entries(kind Kind) []*Entry { return s.EntriesWith(kind, "") }
+
+// EntriesWith returns the entries of a kind whose names have a prefix.
+func (s *Snapshot) EntriesWith(kind Kind, prefix string) (entries []*Entry) {
+	records := withPrefix(&s.now, kind.record(prefix))
+	for i := range records {
+		entries = append(entries, s.entry(&records[i]))
+	}
+	return entries
+}
 
 // Entry returns nil if there is no such entry.
-func (s *Snapshot) Entry(kind Kind, name string) *Entry { return s.named[kind.record(name)] }
+func (s *Snapshot) Entry(kind Kind, name string) *Entry {
+	if i, found := s.now.Search(kind.record(name)); found {
+		return s.entry(&s.now.Keys[i])
+	}
+	return nil
+}
+
+// Holders counts the users and groups that have a policy. It opens no record.
+func (s *Snapshot) Holders(policy string) (n int) {
+	policy = Policy.record(policy)
+	for _, kind := range []Kind{User, Group} {
+		for _, k := range withPrefix(&s.now, kind.record("")) {
+			if slices.Contains(k.Actions, policy) {
+				n++
+			}
+		}
+	}
+	return n
+}
 
 // IsMirrored reports whether an entry of this snapshot comes from another site.
-func (s *Snapshot) IsMirrored(e *Entry) bool { return s.foreign[e] }
+func (s *Snapshot) IsMirrored(e *Entry) bool {
+	if e == nil {
+		return false
+	}
+	i, found := s.now.Search(e.Kind.record(e.Name))
+	return found && s.open(&s.now.Keys[i]).IsMirrored()
+}

@@ -269,10 +269,10 @@ func (r *Records) update(ctx context.Context, kind Kind, name string, change fun
 		if provider, _, _ := strings.Cut(name, "/"); kind == mapping {
 			err = errors.Join(err, need(now, Provider.record(provider)))
 		}
-		for _, k := range now.Keys {
-			switch {
-			case kind != User || !isKey(k.AccessKey) || k.Identity != name:
-			case hasOwnRights(&k):
+		for i := range now.Keys {
+			switch k := &now.Keys[i]; {
+			case kind != User || k.Identity != name || !isKey(k.AccessKey):
+			case hasOwnRights(k):
 				err = errors.Join(err, fmt.Errorf("the key %s has this name, and rights of its own: %w", k.AccessKey, ErrNameUsed))
 			case missing != nil: // the key would get the rights of the new user
 				err = errors.Join(err, fmt.Errorf("the key %s is left over from an earlier user with this name: %w", k.AccessKey, ErrNameUsed))
@@ -353,7 +353,11 @@ func (r *Records) Remove(ctx context.Context, kind Kind, name string) (err error
 func (r *Records) removeAll(ctx context.Context, prefixes ...string) error {
 	return r.change(ctx, func(now *wire.S3Keys) error {
 		revision := now.Revision
-		for _, k := range now.Keys {
+		var near []wire.S3Key
+		for _, prefix := range prefixes {
+			near = append(near, withPrefix(now, strings.TrimSuffix(prefix, "/"))...)
+		}
+		for _, k := range near {
 			if !slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(k.AccessKey+"/", prefix) }) ||
 				slices.ContainsFunc(now.Keys, func(other wire.S3Key) bool { return slices.Contains(other.Actions, k.AccessKey) }) {
 				continue

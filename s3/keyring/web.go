@@ -146,9 +146,10 @@ type webRecords struct {
 
 func (d *directory) readWeb() (w webRecords) {
 	w.stamps = map[string]map[string]string{}
-	for _, record := range d.records {
+	for _, stored := range slices.Concat(withPrefix(&d.now, Provider.record("")), withPrefix(&d.now, mapping.record(""))) {
+		record, found := d.lookup(stored.AccessKey)
 		switch e := entryOf(&record); {
-		case isKey(record.AccessKey) || record.Disabled:
+		case !found || record.Disabled:
 		case e.Kind == Provider:
 			if p, ok := decode[storedProvider](&e); ok {
 				w.providers, w.stamps[p.Name] = append(w.providers, p.Provider), p.Stamps
@@ -206,7 +207,7 @@ func (r *Ring) assumeWeb(who *webid.Identity, terms Terms, console bool) (Sessio
 		t.Stamp = new(now.all.web().stamps[who.Provider][who.Audience])
 		for _, m := range now.all.web().mappings {
 			if m.Provider == who.Provider && m.includes(who) {
-				t.Mappings[m.name()] = now.all.records[mapping.record(m.name())].Created.Unix()
+				t.Mappings[m.name()] = now.all.record(mapping.record(m.name())).Created.Unix()
 			}
 		}
 	}
@@ -226,7 +227,7 @@ func (d *directory) webIdentity(t *webTicket) *access.Identity {
 	}
 	var needed []string
 	for name, created := range t.Mappings {
-		if record, found := d.records[mapping.record(name)]; found && record.Created.Unix() == created {
+		if record, found := d.lookup(mapping.record(name)); found && record.Created.Unix() == created {
 			needed = append(needed, record.AccessKey)
 		}
 	}

@@ -18,12 +18,26 @@ import (
 	"weed/master/state"
 )
 
-// serveS3Keys answers GET /internal/s3/keys. Gateways poll every second, so a gateway that has the current revision gets no keys.
+// serveS3Keys answers GET /internal/s3/keys. Gateways poll every second, and get only the records that have changed.
 func (h internalRoutes) serveS3Keys(ctx *fasthttp.RequestCtx) {
-	now := h.Term.Machine.S3Keys()
-	answer := wire.S3Keys{Cluster: h.Term.ClusterID().String(), Revision: now.Revision}
-	args := ctx.QueryArgs()
-	if string(args.Peek("cluster")) != answer.Cluster || string(args.Peek("revision")) != strconv.FormatUint(now.Revision, 10) {
+	args, cluster := ctx.QueryArgs(), h.Term.ClusterID().String()
+	revision, err := strconv.ParseUint(string(args.Peek("revision")), 10, 64)
+	isKnown := err == nil && string(args.Peek("cluster")) == cluster
+	now, history, changed, complete := h.api.keys.since(h.Term.Machine.S3Keys, revision)
+	answer := wire.S3KeysUpdate{S3Keys: wire.S3Keys{Cluster: cluster, Revision: now.Revision}}
+	if args.Has("history") {
+		answer.History, answer.Partial = history, isKnown && complete && string(args.Peek("history")) == history
+	}
+	switch {
+	case answer.Partial:
+		for _, name := range changed {
+			if k := now.Key(name); k != nil {
+				answer.Keys = append(answer.Keys, wire.S3Key(*k))
+			} else {
+				answer.Removed = append(answer.Removed, name)
+			}
+		}
+	case answer.History != "" || !isKnown || revision != now.Revision:
 		answer.Keys = make([]wire.S3Key, len(now.Keys))
 		for i, k := range now.Keys {
 			answer.Keys[i] = wire.S3Key(*k)

@@ -50,6 +50,7 @@ type Server struct {
 	leftovers  *submit.Leftovers
 	scrape     fasthttp.RequestHandler
 	synced     syncCheck
+	keys       keyHistory
 	replacing  sync.Mutex // held while a disk is replaced
 
 	Submits, Chunks, beats *httpx.Budget

@@ -2,7 +2,6 @@ package iam
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -53,23 +52,11 @@ func (k kind) missing(name string) error {
 }
 
 // A view is the entries at one moment.
-type view struct {
-	*keyring.Snapshot
-	holders map[string]int // of each policy
-}
+type view struct{ *keyring.Snapshot }
 
 func (r *request) view() (*view, error) {
 	s, err := r.records.Snapshot(r.ctx)
-	if err != nil {
-		return nil, err
-	}
-	v := &view{s, map[string]int{}}
-	for _, e := range slices.Concat(s.Entries(keyring.User), s.Entries(keyring.Group)) {
-		for _, name := range e.Policies {
-			v.holders[name]++
-		}
-	}
-	return v, nil
+	return &view{s}, err
 }
 
 // find returns the entry that the call is about.
@@ -123,7 +110,7 @@ func (v *view) describe(e *keyring.Entry) []element {
 	}
 	if e.Kind == keyring.Policy {
 		all = append(all, text("Description", n.Description), text("DefaultVersionId", v.defaultVersion(e)), flag("IsAttachable", true),
-			text("AttachmentCount", strconv.Itoa(v.holders[e.Name])))
+			text("AttachmentCount", strconv.Itoa(v.Holders(e.Name))))
 	}
 	return all
 }
@@ -200,7 +187,7 @@ func (k kind) list(r *request) ([]element, error) {
 	l, scope := listing{}, r.Params.Get("Scope")
 	for _, e := range v.Entries(keyring.Kind(k)) {
 		ofAWS := e.IsOfAWS()
-		if isInline(e.Name) || scope == "AWS" && !ofAWS || scope == "Local" && ofAWS || r.Params.Get("OnlyAttached") == "true" && v.holders[e.Name] == 0 {
+		if isInline(e.Name) || scope == "AWS" && !ofAWS || scope == "Local" && ofAWS || r.Params.Get("OnlyAttached") == "true" && v.Holders(e.Name) == 0 {
 			continue
 		}
 		if strings.HasPrefix(v.note(e).path(), r.Params.Get("PathPrefix")) {

@@ -19,10 +19,9 @@ func (v *view) defaultVersion(p *keyring.Entry) string { return versionID(v.note
 
 func (v *view) versions(p *keyring.Entry) map[string]*keyring.Entry {
 	all := map[string]*keyring.Entry{}
-	for _, e := range v.Entries(keyring.Note) {
-		if id, isVersion := strings.CutPrefix(e.Name, noteName(p)+"/"); isVersion {
-			all[id] = e
-		}
+	prefix := noteName(p) + "/"
+	for _, e := range v.EntriesWith(keyring.Note, prefix) {
+		all[e.Name[len(prefix):]] = e
 	}
 	all[v.defaultVersion(p)] = p
 	return all
