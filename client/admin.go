@@ -54,6 +54,8 @@ type VolumeCopy struct {
 	LostEnd bool `json:"lostEnd,omitempty"`
 	// UnknownWrites says that damage hides which blobs some acknowledged writes have created, replaced or deleted.
 	UnknownWrites bool `json:"unknownWrites,omitempty"`
+	// Disk is the ordinal of the server's directory.
+	Disk int `json:"-"`
 }
 
 // DiskBytes returns what the copy takes on its server, without shards.
@@ -204,6 +206,7 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 	at.DeleteCount, at.DeletedByteCount = r.DeleteCount, r.DeletedByteCount
 	at.ReadOnly, at.ReadOnlyReason, at.LostEnd = r.ReadOnly, r.ReadOnlyReason, r.Causes().Has(wire.ReadOnlyLostEnd)
 	at.ModifiedAtSecond, at.UnknownWrites = r.ModifiedAtSecond, r.Causes().Has(wire.ReadOnlyUnknownWrites)
+	at.Disk = r.Disk
 	at.Stray = !slices.Contains(r.Members, at.Server)
 	if at.Stray {
 		at.Reason = r.Reason

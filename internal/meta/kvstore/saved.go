@@ -12,3 +12,11 @@ func ObjectValue(w kv.Write) []byte {
 	}
 	return parseRow(w.Key, w.Value).head
 }
+
+// SettingIn returns the value of a setting, if a raw row holds that setting.
+func SettingIn(w kv.Write, name string) (value string, holds bool) {
+	if w.Table != kv.Settings || w.Key != name {
+		return "", false
+	}
+	return string(w.Value[min(8, len(w.Value)):]), true
+}

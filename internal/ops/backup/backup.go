@@ -14,7 +14,10 @@ import (
 	"time"
 
 	"weed/internal/cluster/trustedtime"
+	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/boltkv"
+	"weed/internal/meta/kv/raw"
+	"weed/internal/meta/kvstore"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
 	"weed/internal/ops/remote"
@@ -65,7 +68,7 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	j.clock.Follow(records.Clock, time.Now())
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
 		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
-		loss := cmp.Or(j.unknownWrites, damageOf(result.Point))
+		loss := cmp.Or(j.unknownWrites, damageOf(result.Point), j.lostFiles)
 		if loss != nil { // the older points may be the last place with what the cluster has lost
 			opts.Keep = nil
 		}
@@ -131,6 +134,16 @@ type job struct {
 	damage  error // of an earlier point
 
 	unknownWrites error // of a volume
+	lostFiles     error
+}
+
+// noteRow sees each row that the point has. Once a loss was given up, or its set has dissolved, only the metadata knows of it.
+func (j *job) noteRow(row kv.Write) error {
+	if count, holds := kvstore.SettingIn(row, raw.SettingLost); holds && count != "" && count != "0" {
+		j.lostFiles = errors.New("the point is saved, but the last check has found files or objects whose data is lost. No older point was removed: " +
+			"restore or delete what weed check names, and check again")
+	}
+	return j.named.note(row)
 }
 
 func (j *job) do(ctx context.Context) error {

@@ -79,7 +79,7 @@ func (s *namesScan) run(ctx context.Context) error {
 	s.job.run.Draft.Time, s.names.LastID = s.job.clock.Stamp(time.Now()), changes.at.LastID
 	layer, rows := &repo.LayerWriter{Run: s.job.run}, changes.rows.Sorted()
 	for err == nil && rows.Next() {
-		err = cmp.Or(layer.Add(ctx, rows.Row), s.job.named.note(rows.Row), s.job.saveIfDue(ctx, nil))
+		err = cmp.Or(layer.Add(ctx, rows.Row), s.job.noteRow(rows.Row), s.job.saveIfDue(ctx, nil))
 	}
 	if err = cmp.Or(err, rows.Err); err == nil {
 		s.names.Layers, err = layer.Above(ctx, s.names.Layers)
@@ -114,7 +114,7 @@ func (s *namesScan) compare(ctx context.Context, changes *follower) error {
 		}
 		err = raw.EachRow(page.Rows, func(row kv.Write) error {
 			next.Table, next.From = row.Table, row.Key
-			return cmp.Or(d.add(ctx, row), s.job.named.note(row))
+			return cmp.Or(d.add(ctx, row), s.job.noteRow(row))
 		})
 		if next.From += "\x00"; err != nil {
 			return err

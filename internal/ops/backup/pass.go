@@ -26,25 +26,23 @@ func (j *job) copyVolumes(ctx context.Context, step string, named *namedStripes)
 	}
 	p := &j.run.Draft
 	sets, total := j.draftVolumes(all)
-	m, buffer := j.Begin(step, total), make([]byte, segmentBytes)
+	m := j.Begin(step, total)
 	// The sets come first, because a column may have become an ordinary volume since the list.
 	if err := j.copySets(ctx, sets, named, m); err != nil {
 		return err
 	}
-	gone, filled := map[uint32]bool{}, map[uint64]bool{}
+	gone, err := j.copyLogs(ctx, all, m)
+	if err != nil {
+		return err
+	}
+	filled := map[uint64]bool{}
 	for i := range p.Volumes {
-		v := &p.Volumes[i]
-		if v.IsColumn() {
-			filled[v.Column.Set] = filled[v.Column.Set] || v.Column.Bytes > 0
-			continue
-		}
-		c := &volumeCopy{job: j, volume: v, meter: m, buffer: buffer}
-		if gone[v.ID], err = c.run(ctx); err != nil {
-			return err
+		if c := &p.Volumes[i].Column; c.Bytes > 0 {
+			filled[c.Set] = true
 		}
 	}
 	p.Volumes = slices.DeleteFunc(p.Volumes, func(v repo.Volume) bool { return gone[v.ID] || v.IsColumn() && !filled[v.Column.Set] })
-	return j.run.Flush() // the next pass reads the indexes
+	return nil
 }
 
 // draftVolumes gives the draft the listed volumes, without parity. It returns one column of each set, in ascending order, and about how many

@@ -44,7 +44,7 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		sent -= v.Length()
 	}
 	m.Skip(sent)
-	f := &filler{masters: c.Client, copies: restoredCopies{c}, shape: sh, warn: s.warn}
+	f := &filler{masters: c.Client, copies: restoredCopies{c}, shape: sh, warn: s.warn, atOnce: sendsAtOnce}
 	f.send = func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error {
 		return s.sendVolume(ctx, c, v, p, server, m)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"time"
 
 	"weed/client"
@@ -23,6 +24,7 @@ const (
 	// The volumes in flight are at most as large as fullInFlight of the largest volume. Small volumes spend most of their time waiting for
 	// heartbeats, so more of them may be in flight.
 	fullInFlight, mostInFlight = 8, 64
+	sendsAtOnce                = 4
 	lookEvery                  = 250 * time.Millisecond
 	// remindEvery is how often the masters are asked again for missing copies. A new leader does not know of an earlier request.
 	remindEvery = 5 * time.Second
@@ -57,8 +59,9 @@ type filler struct {
 	copies  copies
 	shape   *shape
 	// send gives a volume to a server. A failure of that server is a serverError.
-	send func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error
-	warn func(format string, args ...any)
+	send   func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error
+	warn   func(format string, args ...any)
+	atOnce int // calls of send, each for another server
 
 	volumes  []*repo.Volume // all that it restores
 	waiting  []*repo.Volume // the largest first, because the last volumes find the least free space
@@ -226,31 +229,51 @@ func (f *filler) release(ctx context.Context, one *flight) error {
 	return nil
 }
 
-// sendNext sends a volume, if there is space for it.
-func (f *filler) sendNext(ctx context.Context) (sent bool, err error) {
-	if len(f.waiting) == 0 {
-		return false, nil
+// A transfer is a volume on its way to a server.
+type transfer struct {
+	*repo.Volume
+	placement blob.Placement
+	to        *wire.ServerOverview
+	err       error
+}
+
+// nextTransfers returns the next volumes for which there is space. They have about the same size, so they take about the same time.
+func (f *filler) nextTransfers(ctx context.Context) (all []*transfer, err error) {
+	for i, v := range f.waiting[:min(len(f.waiting), f.atOnce)] {
+		t := &transfer{Volume: v, to: f.emptiest(v, all)}
+		if t.to == nil || !f.admits(f.waiting[:i+1]) {
+			break
+		}
+		if t.placement, err = f.placement(ctx, v); err != nil {
+			return nil, err
+		}
+		all = append(all, t)
 	}
-	v := f.waiting[0]
-	to := f.emptiest(v)
-	if to == nil || !f.admits(v) {
-		return false, nil
+	return all, nil
+}
+
+// sendNext sends some volumes at once, if there is space for them.
+func (f *filler) sendNext(ctx context.Context) (sent bool, _ error) {
+	all, err := f.nextTransfers(ctx)
+	var sends sync.WaitGroup
+	for _, t := range all {
+		sends.Go(func() { t.err = f.sendWatched(ctx, t.Volume, t.placement, t.to) })
 	}
-	p, err := f.placement(ctx, v)
-	if err != nil {
-		return false, err
+	sends.Wait()
+	for i, t := range slices.Backward(all) {
+		switch {
+		case remote.StatusOf(t.err) == http.StatusInsufficientStorage: // the heartbeat was stale
+		case errors.As(t.err, new(serverError)):
+			f.failedAt[t.to.Address] = time.Now()
+			err = cmp.Or(err, f.noteFailure(t.Volume, t.err))
+		case t.err != nil:
+			err = t.err
+		default:
+			f.waiting, f.flights = slices.Delete(f.waiting, i, i+1), append(f.flights, &flight{Volume: t.Volume, sentTo: t.to.Address, probedAt: time.Now()})
+			f.sent, sent = f.sent+1, true
+		}
 	}
-	switch err = f.sendWatched(ctx, v, p, to); {
-	case remote.StatusOf(err) == http.StatusInsufficientStorage: // the heartbeat was stale
-		return false, nil
-	case errors.As(err, new(serverError)):
-		f.failedAt[to.Address] = time.Now()
-		return false, f.noteFailure(v, err)
-	case err == nil:
-		f.waiting, f.flights = f.waiting[1:], append(f.flights, &flight{Volume: v, sentTo: to.Address, probedAt: time.Now()})
-		f.sent++
-	}
-	return err == nil, err
+	return sent, err
 }
 
 // placement returns the replication with which a volume is sent.
@@ -284,9 +307,9 @@ func spareBytes(d *wire.Disk) uint64 { return d.SpareBytes }
 func reservedBytes(d *wire.Disk) uint64 { return max(d.CopyBytes, d.SpareBytes) }
 
 // emptiest returns the server with the most free space among those that can take a volume, or nil.
-func (f *filler) emptiest(v *repo.Volume) (best *wire.ServerOverview) {
+func (f *filler) emptiest(v *repo.Volume, beside []*transfer) (best *wire.ServerOverview) {
 	for _, s := range takers(&f.shape.Overview) {
-		if time.Since(f.failedAt[s.Address]) < avoidFor {
+		if time.Since(f.failedAt[s.Address]) < avoidFor || slices.ContainsFunc(beside, func(t *transfer) bool { return t.to.Address == s.Address }) {
 			continue
 		}
 		spare := bestDisk(s, spareBytes)
@@ -307,22 +330,24 @@ func (f *filler) count(figure func(*wire.Disk) uint64, bytes int64) (n int) {
 	return n
 }
 
-// admits reports whether a volume can reach its final form beside the volumes in flight.
-func (f *filler) admits(next *repo.Volume) bool {
-	copies := f.shape.placement(next).Copies()
-	if len(f.flights) == 0 { // no more space will become free, so the masters may need the reserves
-		return f.count(reservedBytes, next.Length()) >= copies
+// admits reports whether some volumes can reach their final form beside the volumes in flight.
+func (f *filler) admits(next []*repo.Volume) bool {
+	all, disks := slices.Clip(f.flights), 0
+	for _, v := range next {
+		all, disks = append(all, &flight{Volume: v}), max(disks, f.shape.placement(v).Copies())
+	}
+	if len(all) == 1 { // no more space will become free, so the masters may need the reserves
+		return f.count(reservedBytes, all[0].Length()) >= disks
 	}
 	// The masters choose the disks, so each disk must have space for a copy and a shard of every volume in flight.
 	var bytes, perDisk int64
-	disks := copies
-	for _, one := range append(slices.Clip(f.flights), &flight{Volume: next}) {
+	for _, one := range all {
 		bytes, perDisk = bytes+one.Length(), perDisk+one.Length()
 		if data, parity := f.shape.scheme(one.Volume); data > 0 {
 			perDisk, disks = perDisk+one.Length()/int64(data), max(disks, data+parity)
 		}
 	}
-	return len(f.flights) < mostInFlight && bytes <= f.window && f.count(spareBytes, perDisk) >= disks
+	return len(all) <= mostInFlight && bytes <= f.window && f.count(spareBytes, perDisk) >= disks
 }
 
 // giveUp ends a wait without progress. Volumes that can be read are left to the masters, because the restore has to bring the others back.
@@ -357,7 +382,7 @@ func (f *filler) giveUp(ctx context.Context) error {
 func (f *filler) noSpace() error {
 	const goOn = "and repeat the command, which goes on from here"
 	v := f.waiting[0]
-	if f.count(spareBytes, v.Length()) > 0 && f.emptiest(v) == nil {
+	if f.count(spareBytes, v.Length()) > 0 && f.emptiest(v, nil) == nil {
 		return fmt.Errorf("no volume server with free space has a slot for volume %d: raise their -max, %s", v.ID, goOn)
 	}
 	d := f.shape.demand(f.waiting)

@@ -10,12 +10,15 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/storage/record"
 )
@@ -30,6 +33,7 @@ type simulatedMasters struct {
 	source  *Source
 	warned  []string
 
+	atOnce   int
 	hurried  bool // missing copies are added
 	noCopies bool // no server may take a copy
 	sends    int  // that still succeed
@@ -54,7 +58,7 @@ type simulatedVolume struct {
 
 // newSimulatedMasters returns disks of 160 MiB, and a point of a store with -survive=2 that has volumes of 9 MiB.
 func newSimulatedMasters(disks, losses, volumes int) *simulatedMasters {
-	m := &simulatedMasters{free: slices.Repeat([]int64{160 * mib}, disks), losses: losses, volumes: map[uint32]*simulatedVolume{}, sends: 1000}
+	m := &simulatedMasters{free: slices.Repeat([]int64{160 * mib}, disks), losses: losses, volumes: map[uint32]*simulatedVolume{}, sends: 1000, atOnce: 1}
 	point := &repo.Point{Masters: wire.Records{Survive: 2, Replication: "002"}}
 	head := make([]byte, record.SuperblockSize)
 	head[0], head[record.PlacementOffset] = byte(record.Version3), 2
@@ -184,15 +188,18 @@ func (m *simulatedMasters) restore(ctx context.Context) error {
 	if err = cmp.Or(err, m.source.awaitSpace(ctx, m, sh, missing)); err != nil {
 		return err
 	}
-	f := &filler{masters: m, copies: m, shape: sh, warn: m.source.warn, send: func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error {
-		if m.sends--; m.sends < 0 {
-			return errInterrupted
-		}
+	f := &filler{masters: m, copies: m, shape: sh, warn: m.source.warn, atOnce: m.atOnce}
+	f.send = func(ctx context.Context, v *repo.Volume, p blob.Placement, server string) error {
 		disk := int(server[len(server)-1] - '0')
 		if m.beforeSend != nil {
 			if err := m.beforeSend(ctx, v.ID, disk); err != nil {
 				return err
 			}
+		}
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		if m.sends--; m.sends < 0 {
+			return errInterrupted
 		}
 		m.free[disk] -= v.Length()
 		if old := m.volumes[v.ID]; old != nil && old.adopted {
@@ -201,7 +208,7 @@ func (m *simulatedMasters) restore(ctx context.Context) error {
 		}
 		m.volumes[v.ID] = &simulatedVolume{bytes: v.Length(), wanted: p.Copies(), copies: []int{disk}, wish: policyInherit}
 		return nil
-	}}
+	}
 	return f.run(ctx, present, missing)
 }
 
@@ -221,6 +228,7 @@ func TestAFullStoreIsRestoredOntoEqualDisks(t *testing.T) {
 	for _, interruptAfter := range []int{1000, 1, 7, 49} {
 		synctest.Test(t, func(t *testing.T) {
 			m := newSimulatedMasters(5, 0, 50) // 450 of 480 usable MiB
+			m.atOnce = sendsAtOnce
 			if m.sends = interruptAfter; interruptAfter < 50 {
 				if err := m.restore(t.Context()); !errors.Is(err, errInterrupted) {
 					t.Fatal(err)
@@ -318,4 +326,26 @@ func TestReplicationOfRestoredVolumes(t *testing.T) {
 			t.Errorf("%s: the replication is %s", c.name, sh.placement(&sh.point.Volumes[0]))
 		}
 	}
+}
+
+func TestRestoreWritesSeveralDisksAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, began := newSimulatedMasters(5, 2, 7), time.Now()
+		var disks [5]sync.Mutex
+		var failed atomic.Bool
+		m.atOnce, m.beforeSend = sendsAtOnce, func(ctx context.Context, id uint32, disk int) error {
+			if !disks[disk].TryLock() {
+				return errors.New("a disk gets two volumes at once")
+			}
+			defer disks[disk].Unlock()
+			if pause.For(ctx, time.Minute); id == 2 && !failed.Swap(true) {
+				return serverError{errInterrupted}
+			}
+			return nil
+		}
+		check(t, m.restore(t.Context()))
+		if m.wantCoded(t, 3); time.Since(began)/time.Minute != 2 {
+			t.Errorf("eight transfers of a minute take %v", time.Since(began))
+		}
+	})
 }

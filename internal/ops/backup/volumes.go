@@ -32,10 +32,12 @@ const (
 
 // A volumeCopy extends the segments of one volume to the end of its log. They always end with a whole record.
 type volumeCopy struct {
-	job    *job
-	volume *repo.Volume
-	meter  *pace.Meter
-	buffer []byte
+	job  *job
+	crew *crew
+	// volume replaces inDraft together with its segments. Another copy may save the draft after this copy has failed halfway.
+	volume, inDraft *repo.Volume
+	meter           *pace.Meter
+	buffer          []byte
 
 	log      *client.VolumeLog
 	version  record.Version
@@ -56,15 +58,23 @@ func (c *volumeCopy) run(ctx context.Context) (gone bool, err error) {
 		}
 		switch {
 		case err == nil:
-			return false, cmp.Or(c.update(ctx), c.job.saveIfDue(ctx, nil))
+			return false, cmp.Or(c.update(ctx), c.saveIfDue(ctx))
 		case errors.Is(err, errVolumeGone):
 			return true, nil
 		case !errors.As(err, new(sourceError)):
 			return false, err
-		case remote.IsDenied(err) || time.Since(progress) > remote.Patience || compactions > maxCompactions || !pause.For(ctx, remote.RetryPause):
+		case remote.IsDenied(err) || time.Since(progress) > remote.Patience || compactions > maxCompactions || !c.pause(ctx):
 			return false, fmt.Errorf("volume %d can't be copied: %w", c.volume.ID, err)
 		}
 	}
+}
+
+func (c *volumeCopy) pause(ctx context.Context) bool {
+	return c.crew.await(func() error { pause.For(ctx, remote.RetryPause); return ctx.Err() }) == nil
+}
+
+func (c *volumeCopy) saveIfDue(ctx context.Context) error {
+	return c.job.saveIfDue(ctx, func() error { return c.crew.update(ctx) })
 }
 
 var errVolumeGone = errors.New("the volume was deleted")
@@ -75,7 +85,11 @@ type sourceError struct{ error }
 func (e sourceError) Unwrap() error { return e.error }
 
 func (c *volumeCopy) try(ctx context.Context) (err error) {
-	switch c.log, err = c.job.cluster.Client.OpenVolumeLog(ctx, c.volume.ID, c.volume.Collection); {
+	err = c.crew.await(func() (err error) {
+		c.log, err = c.job.cluster.Client.OpenVolumeLog(ctx, c.volume.ID, c.volume.Collection)
+		return err
+	})
+	switch {
 	case errors.Is(err, client.ErrNotFound):
 		return errVolumeGone
 	case err != nil:
@@ -96,7 +110,7 @@ func (c *volumeCopy) try(ctx context.Context) (err error) {
 		if held, err = c.step(ctx, held); err != nil {
 			return err
 		}
-		if err := c.job.saveIfDue(ctx, func() error { return c.update(ctx) }); err != nil {
+		if err := c.saveIfDue(ctx); err != nil {
 			return err
 		}
 	}
@@ -105,16 +119,18 @@ func (c *volumeCopy) try(ctx context.Context) (err error) {
 
 // read fills p from an offset of the log.
 func (c *volumeCopy) read(ctx context.Context, p []byte, offset int64) error {
-	for piece := range slices.Chunk(p, wire.MaxLogBytes) {
-		if err := c.log.Read(ctx, piece, offset); err != nil {
-			return sourceError{err}
+	return c.crew.await(func() error {
+		for piece := range slices.Chunk(p, wire.MaxLogBytes) {
+			if err := c.log.Read(ctx, piece, offset); err != nil {
+				return sourceError{err}
+			}
+			if err := c.meter.Add(ctx, int64(len(piece))); err != nil {
+				return err
+			}
+			offset += int64(len(piece))
 		}
-		if err := c.meter.Add(ctx, int64(len(piece))); err != nil {
-			return err
-		}
-		offset += int64(len(piece))
-	}
-	return nil
+		return nil
+	})
 }
 
 // align drops the segments that the server's log no longer begins with.
@@ -203,6 +219,9 @@ func (c *volumeCopy) update(ctx context.Context) (err error) {
 	if c.edited {
 		c.volume.Log, err = c.job.run.Chain(ctx, c.segments)
 	}
+	if err == nil {
+		*c.inDraft = *c.volume
+	}
 	return err
 }
 
@@ -242,7 +261,7 @@ func (c *volumeCopy) copyOneRecord(ctx context.Context) error {
 			s, err := c.job.run.Put(ctx, piece)
 			s.Continues = len(segments) > 0
 			segments, last = append(segments, s), piece
-			return cmp.Or(err, c.job.saveIfDue(ctx, func() error { return c.update(ctx) }))
+			return cmp.Or(err, c.saveIfDue(ctx))
 		})
 		if err != nil {
 			return err

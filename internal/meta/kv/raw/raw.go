@@ -77,5 +77,9 @@ const (
 	SettingCluster = "cluster"
 )
 
+// SettingLost holds, in decimal, how many files and objects the last check has found without their chunks. No volume server knows of that
+// loss, so the metadata store remembers it. Earlier releases ignore the setting.
+const SettingLost = "lost"
+
 // SettingLife is a random text that each restore replaces. Links with other sites remember it, and rest when it has changed.
 const SettingLife = "life"
