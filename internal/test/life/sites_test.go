@@ -78,7 +78,7 @@ func (l *life) attack([]string) {
 	l.awaitEqual()
 	before := map[string]content{}
 	victims := slices.DeleteFunc(c.ledger.all(), func(it *item) bool {
-		return !strings.HasPrefix(it.path, "/objects/") && !strings.HasPrefix(it.path, "/versions/")
+		return it.port != objectPort || !strings.HasPrefix(it.path, "/objects/") && !strings.HasPrefix(it.path, "/versions/")
 	})
 	for _, it := range victims {
 		key := &item{port: objectPort}
