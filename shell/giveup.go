@@ -98,7 +98,8 @@ func (c *giveUp) ofShards(ctx context.Context, e *Env, v *client.Volume) *erasur
 // plan prints the names of what is lost, and returns the question.
 func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 	names, unnamed := 0, slices.Clone(c.damage.blobs)
-	_, err := verifyNames(ctx, e, s, strings.Join(unnamed[:min(len(unnamed), maxNamedBlobs)], " "), func(event *filer.VerifyEvent) (err error) {
+	opts := filer.VerifyOptions{Unreadable: strings.Join(unnamed[:min(len(unnamed), maxNamedBlobs)], " ")}
+	_, err := verifyNames(ctx, e, s, opts, func(event *filer.VerifyEvent) (err error) {
 		if event.Failure != "" {
 			_, err = fmt.Fprintln(e.Err, event.Failure)
 		} else if event.Dangling != nil {

@@ -66,6 +66,9 @@ type storeReport struct {
 	Unchecked     []string        `json:"unchecked,omitempty"`
 	Problems      []problemReport `json:"problems"` // as in status
 	LeakBytes     int64           `json:"leakBytes"`
+	// Of the Indexed volumes no header was read, so LeakBytes leaves them out.
+	Indexed     int64 `json:"indexed,omitempty"`
+	UnusedBlobs int64 `json:"unusedBlobs,omitempty"`
 
 	problemWriter
 	lostBlobs   spool                  // all file ids, also of damaged fragments
@@ -151,7 +154,7 @@ func lacksShards(v *client.Volume) bool {
 }
 
 // verifyNames has the filer compare its files and objects with the volumes. A store of blobs alone has nothing to compare.
-func verifyNames(ctx context.Context, e *Env, s *survey, unreadable string, hear func(*filer.VerifyEvent) error) (result filer.VerifyResult, err error) {
+func verifyNames(ctx context.Context, e *Env, s *survey, opts filer.VerifyOptions, hear func(*filer.VerifyEvent) error) (result filer.VerifyResult, err error) {
 	all, err := e.Client.Stores(ctx)
 	known := len(slices.DeleteFunc(all.Stores, func(s wire.StoreStatus) bool { return !s.Known }))
 	if err != nil || known == 0 && !s.hasFront() {
@@ -163,7 +166,8 @@ func verifyNames(ctx context.Context, e *Env, s *survey, unreadable string, hear
 	if err = errors.Join(err, useFiler(ctx, e)); err != nil {
 		return result, err
 	}
-	return e.Filer.Verify(ctx, filer.VerifyOptions{Grace: verifyGrace, Unreadable: unreadable}, hear)
+	opts.Grace = verifyGrace
+	return e.Filer.Verify(ctx, opts, hear)
 }
 
 // checkMirrors is site.verify.
@@ -202,6 +206,10 @@ func (r *storeReport) write(w io.Writer) error {
 	if r.LeakBytes > 0 {
 		fmt.Fprintf(w, "No file or object uses %s. To free that space: %s\n", size(uint64(r.LeakBytes)), r.style.Command("weed shell -c 'fs.verify -fix'"))
 	}
+	if r.UnusedBlobs > 0 {
+		fmt.Fprintf(w, "No file or object uses about %d blobs. Unless your clients store blobs without names, look for leaks: %s\n", r.UnusedBlobs,
+			r.style.Command("weed shell -c 'fs.verify'"))
+	}
 	_, err := fmt.Fprintln(w, r.verdictText())
 	return errors.Join(listErr, err)
 }
@@ -229,6 +237,8 @@ func (r *storeReport) verdictText() string {
 		return "DEGRADED: none of the " + checked + " is lost, but the store needs the repairs above."
 	case r.Deep:
 		return "OK: every byte of " + checked + " can be read."
+	case r.Indexed > 0:
+		return "OK: nothing is missing of " + checked + ". The check compared the indexes, and read no headers of sound volumes. -deep reads every byte."
 	}
 	return "OK: nothing is missing of " + checked + ". -deep also reads every byte."
 }

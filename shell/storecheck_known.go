@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"weed/client"
+	"weed/client/filer"
 	"weed/internal/cluster/problems"
 	"weed/internal/task/pause"
 	"weed/internal/text/spelling"
@@ -86,7 +87,7 @@ func (c *storeCheck) awaitAgreement(ctx context.Context, e *Env, s *survey) {
 func recountLostFiles(ctx context.Context, e *Env) {
 	s, err := takeSurvey(ctx, e)
 	if err == nil && s.overview != nil {
-		_, err = verifyNames(ctx, e, &s, "", func(*wire.VerifyEvent) error { return nil })
+		_, err = verifyNames(ctx, e, &s, filer.VerifyOptions{}, func(*wire.VerifyEvent) error { return nil })
 	}
 	if err != nil {
 		fmt.Fprintf(e.Err, "The lost files and objects were not counted: %v. To count them: %s\n", explain(err), e.advice.Command("weed check"))

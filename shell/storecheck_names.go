@@ -29,7 +29,7 @@ type naming struct {
 // checkNames is fs.verify, if the store has files or objects.
 func (c *storeCheck) checkNames(ctx context.Context, e *Env, s *survey) {
 	n := naming{report: &c.report, bar: c.bar, verify: func(unreadable string, hear func(*filer.VerifyEvent) error) (filer.VerifyResult, error) {
-		return verifyNames(ctx, e, s, unreadable, hear)
+		return verifyNames(ctx, e, s, filer.VerifyOptions{Unreadable: unreadable, Indexes: !c.deep && len(c.report.LostVolumes) == 0}, hear)
 	}}
 	n.run(wire.MaxUnreadable)
 }
@@ -102,7 +102,10 @@ func (n *naming) round(fids []string, unnamed map[blob.FileID]bool) error {
 		return nil
 	})
 	if first {
-		r.Files, r.LeakBytes = result.Files, result.LeakBytes
+		r.Files, r.LeakBytes, r.Indexed = result.Files, result.LeakBytes, result.Indexed
+		if result.Unused > max(result.Blobs/20, 1000) { // fewer may have been deleted since the last heartbeat
+			r.UnusedBlobs = result.Unused
+		}
 		if result.Repairable > 0 {
 			addFind(&r.Faults, repairableText(result.Repairable))
 		}

@@ -149,7 +149,7 @@ func (c *storeCheck) noteRead(v *client.Volume, read *client.VolumeFsck, lost in
 	}
 	r.mayBeBack = r.mayBeBack || lost > 0 && !isColumn(v) && len(lacksOf(v)) > 0
 	if read.Count > 0 {
-		r.damaged = r.damaged || read.Count > lost*len(read.Copies) || len(v.Shards()) > 0
+		r.damaged = r.damaged || read.Count > lost*len(read.Copies) || len(v.Shards()) > 0 || isColumn(v)
 		addFind(&r.Faults, fmt.Sprintf("Volume %d has %s, such as %s on %s.", v.ID, count(read.Count, "unreadable copy of a blob", "unreadable copies of blobs"),
 			read.Problems[0].FID, read.Problems[0].Server))
 	}

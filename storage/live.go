@@ -79,6 +79,13 @@ func (v *Volume) Unlinked() bool {
 	return diskErr == nil && closedErr == nil
 }
 
+// HasWholeLog reports whether the log's file has its name and its length. It may be false for a moment during a compaction.
+func (v *Volume) HasWholeLog() bool {
+	dat, committed := v.dat(), v.SizeBytes()
+	size, err := dat.Size()
+	return err == nil && size >= committed && !v.Unlinked()
+}
+
 func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {
 	n := LiveNeedle{Needle: Needle{Key: key}, Offset: before + int64(loc.Offset)*record.Alignment}
 	length := record.LengthOf(v.superblock.Version, Size(loc.Size))

@@ -46,6 +46,9 @@ type VerifyOptions struct {
 	// Unreadable has file ids of damaged blobs, with spaces between them. The files that use these blobs are reported as dangling. It does
 	// not go with Fix, and filers before 0.5.0 ignore it. It takes up to 100,000 ids, and a filer of 0.5.0 refuses more than about 250.
 	Unreadable string
+	// Indexes asks only the indexes of sound volumes, which is much quicker: see VerifyResult.Indexed. It has no effect with Fix or
+	// Unreadable, in a store that has lost files, and on filers up to 0.6.0.
+	Indexes bool
 }
 
 // Verify has the filer compare its tree with the blobs on the volume servers, and calls event with what it tells, as it
@@ -59,6 +62,9 @@ func (c *Client) Verify(ctx context.Context, opts VerifyOptions, event func(*Ver
 	}
 	if opts.MaxDelete > 0 {
 		q.Set("maxDelete", strconv.FormatInt(opts.MaxDelete, 10))
+	}
+	if opts.Indexes {
+		q.Set("indexes", "true")
 	}
 	if opts.MoveDangling {
 		q.Set("moveDangling", "true")

@@ -1,6 +1,6 @@
 package wire
 
-// PathFilerVerify compares a filer's tree with the blobs on the volume servers: POST ?fix=&maxDelete=&moveDangling=&graceSeconds=&unreadable= ->
+// PathFilerVerify compares a filer's tree with the blobs on the volume servers: POST ?fix=&maxDelete=&moveDangling=&graceSeconds=&unreadable=&indexes= ->
 // lines of VerifyEvent as it goes on, the last of which has a Result. An answer that ends without one was broken off.
 const PathFilerVerify = "/.weed/verify"
 
@@ -55,6 +55,10 @@ type VerifyResult struct {
 	Chunks      int64  `json:"chunks"` // those among them that are the filer's
 	Files       int64  `json:"files"`
 	Directories int64  `json:"directories"`
+	// Indexed counts the volumes of which only the index was asked. Their blobs are not among Chunks, and their leaks are not found.
+	// Unused is about how many of their blobs no file or object refers to.
+	Indexed int64 `json:"indexed,omitempty"`
+	Unused  int64 `json:"unused,omitempty"`
 
 	Dangling int64 `json:"dangling"` // files that miss chunks, without those that were moved aside
 	Aside    int64 `json:"aside"`    // files that miss chunks and are aside, those of this run among them

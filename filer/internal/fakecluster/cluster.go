@@ -44,6 +44,7 @@ type VolumeServer struct {
 	gate    chan struct{} // if set, each PUT waits for it
 	Compact int           // number of needle listings to fail as if the volume was compacted
 	Listed  func()        // if set, called after each complete needle listing
+	Indexes int           // number of requests for its indexes to serve; after them it is like a server of 0.6.0
 	deletes map[blob.FileID]int
 }
 
@@ -138,6 +139,23 @@ func (v *VolumeServer) needles(id blob.VolumeID) (list []wire.LiveNeedle) {
 	return list
 }
 
+// lookUp serves wire.PathVolumeIndexes.
+func (v *VolumeServer) lookUp(w http.ResponseWriter, r *http.Request) {
+	v.Mu.Lock()
+	defer v.Mu.Unlock()
+	var keys wire.IndexKeys
+	if v.Indexes--; v.Indexes < 0 || json.NewDecoder(r.Body).Decode(&keys) != nil {
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
+	for fid := range v.Blobs {
+		if asked := keys[uint32(fid.Volume)]; asked != nil {
+			keys[uint32(fid.Volume)] = slices.DeleteFunc(asked, func(key uint64) bool { return key == uint64(fid.Key) })
+		}
+	}
+	answer(w, http.StatusOK, keys)
+}
+
 // list serves a needle listing, three needles on a page.
 func (v *VolumeServer) list(w http.ResponseWriter, r *http.Request) {
 	id, _ := blob.ParseVolumeID(r.FormValue("volumeId"))
@@ -178,6 +196,10 @@ func answer(w http.ResponseWriter, status int, v any) {
 func (v *VolumeServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == wire.PathVolumeNeedles {
 		v.list(w, r)
+		return
+	}
+	if r.URL.Path == wire.PathVolumeIndexes {
+		v.lookUp(w, r)
 		return
 	}
 	at, err := blob.ParsePath(r.URL.Path)

@@ -39,10 +39,11 @@ type Checker struct {
 
 // Options say what a run may do.
 type Options struct {
-	Grace time.Duration // a younger blob does not count as leaked
-	Fix   bool          // delete leaks
-	Move  bool          // move files with missing chunks to /lost+found
-	Most  int64         // leaks that the caller has agreed to delete; a small share needs no agreement
+	Grace   time.Duration // a younger blob does not count as leaked
+	Fix     bool          // delete leaks
+	Move    bool          // move files with missing chunks to /lost+found
+	Most    int64         // leaks that the caller has agreed to delete; a small share needs no agreement
+	Indexes bool          // look for no leaks, and ask only the indexes where that is enough
 }
 
 // Begin starts a run. The caller must call Execute on the result. unreadable has the file ids of blobs that the caller has found damaged in

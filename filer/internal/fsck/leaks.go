@@ -113,6 +113,9 @@ func (v *Run) markDrops(ctx context.Context, set *needleSet) error {
 		for _, d := range list {
 			if fid, err := blob.ParseFileID(d.FID); err == nil {
 				set.mark(fid, claimed)
+				if v.first && set == &v.set && v.indexes.covers(fid.Volume) {
+					v.indexes.used++
+				}
 			}
 		}
 		if len(list) < storeBatch {

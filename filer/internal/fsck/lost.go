@@ -5,22 +5,19 @@ import (
 	"strconv"
 
 	"weed/filer/store"
+	"weed/internal/meta/kv/raw"
 )
-
-// lostSetting holds, in decimal, how many files and objects the last run has found without their chunks. No volume server knows of that
-// loss, so the metadata store remembers it. Earlier releases ignore the setting.
-const lostSetting = "lost"
 
 // LostFiles returns how many files and objects the last run has found without their chunks.
 func LostFiles(ctx context.Context, s store.Store) (uint64, store.Version, error) {
-	return readNumber(ctx, s, lostSetting)
+	return readNumber(ctx, s, raw.SettingLost)
 }
 
 // rememberLost saves the count of this run. A run that has not seen everything may only raise the count, and judges no skipped keys.
 func (v *Run) rememberLost(ctx context.Context, skipped uint64) {
 	known, version, err := LostFiles(ctx, v.checker.Store)
 	if err == nil && (v.lostFiles > known || v.lostFiles < known && v.result.Failures == 0) {
-		_, err = v.checker.Store.SetSetting(ctx, lostSetting, version, strconv.AppendUint(nil, v.lostFiles, 10))
+		_, err = v.checker.Store.SetSetting(ctx, raw.SettingLost, version, strconv.AppendUint(nil, v.lostFiles, 10))
 	}
 	if err == nil && skipped != 0 && v.result.Failures == 0 {
 		err = writeNumber(ctx, v.checker.Store, judgedSetting, skipped)

@@ -184,7 +184,7 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 	var last error
 	for round, compacted := 0, 0; round < listRounds; {
 		// The other columns stand in for a column that is away. Its stripes show whether that is enough.
-		if state.volume.Column.Set != 0 && !slices.ContainsFunc(state.volume.Copies, func(at client.VolumeCopy) bool { return !at.Stray }) {
+		if isColumnAway(state.volume) {
 			begin()
 			state.unreachable, state.noCopy = true, true
 			return nil
@@ -234,6 +234,10 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 	}
 	v.fail("volume %d was not listed: %v", id, last)
 	return nil
+}
+
+func isColumnAway(v *client.Volume) bool {
+	return v.Column.Set != 0 && !slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return !at.Stray })
 }
 
 // pauseAfter returns the time between a round of attempts and the next one. A volume that has no copy to ask had none when the run began.

@@ -34,6 +34,8 @@ var ErrRunning = errors.New("a verification is already running: wait until it ha
 // Missing chunks: the run lists the blobs of as many volumes as fit into memory, and then reads the tree. A chunk that was not listed may be new, so
 // the run asks the volume server for that chunk again.
 //
+// With Options.Indexes, sound volumes are not listed: see indexes.
+//
 // Leaks: a listed blob is a candidate if it carries the filer's namespace, is older than the grace time, and has no record, claim or drop. confirm
 // then reads everything again, in the order in which a chunk passes through it: claims, the tree and S3 buckets, their removed rows, drops, and last
 // the volumes. So a chunk that changes state meanwhile is either found in one of these places, or is gone. Records may be moved while the tree is
@@ -60,6 +62,7 @@ type Run struct {
 	first      bool
 	set        needleSet
 	sieve      *sieve // nil for a small store
+	indexes    indexes
 
 	phase                     atomic.Value // string
 	listed, of, blobs, looked atomic.Int64
@@ -121,6 +124,7 @@ func (v *Run) run(ctx context.Context) {
 		v.fail("%v", err)
 	}
 	v.rememberLost(ctx, skipped)
+	v.result.Unused = max(v.indexes.blobs-v.indexes.used, 0)
 	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
 }
 
@@ -135,6 +139,9 @@ func (v *Run) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := v.chooseIndexes(ctx, volumes); err != nil {
+		return err
+	}
 	for i := range volumes {
 		v.volumes[blob.VolumeID(volumes[i].ID)] = &volumeState{volume: &volumes[i]}
 		if err := v.addKnownDamage(ctx, &volumes[i]); err != nil {
@@ -142,6 +149,7 @@ func (v *Run) look(ctx context.Context) error {
 		}
 	}
 	v.of.Store(int64(len(volumes)))
+	volumes = slices.DeleteFunc(slices.Clone(volumes), func(one client.Volume) bool { return v.indexes.covers(blob.VolumeID(one.ID)) })
 	limit := cmp.Or(v.checker.KeysAtOnce, verifyKeys)
 	groups := groupVolumes(volumes, limit)
 	if len(groups) > 2 { // the sieve costs a pass of its own
@@ -150,6 +158,8 @@ func (v *Run) look(ctx context.Context) error {
 		}
 		groups = v.sieve.groups(volumes, limit)
 	}
+	v.listed.Add(v.result.Indexed)
+	v.blobs.Add(v.indexes.blobs)
 	for i, g := range groups {
 		v.first = i == 0
 		if err := v.lookAtGroup(ctx, g); err != nil {
@@ -172,6 +182,9 @@ func (v *Run) lookAtGroup(ctx context.Context, g group) error {
 	err := v.readTree(ctx, "/", v.visit)
 	if err == nil {
 		err = v.readBuckets(ctx, v.visitRow)
+	}
+	if err == nil {
+		err = v.compareWaiting(ctx)
 	}
 	if err == nil {
 		err = v.flush(ctx)

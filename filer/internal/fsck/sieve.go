@@ -94,7 +94,7 @@ func (v *Run) sift(ctx context.Context, volumes []client.Volume, cells int64) (*
 
 func (v *Run) subtractReferences(ctx context.Context, s *sieve, e *tree.Entry) error {
 	for i := range e.Chunks {
-		if c := &e.Chunks[i]; !c.IsGap() && (!c.IsParity() || !v.isDissolved(ctx, c)) {
+		if c := &e.Chunks[i]; !c.IsGap() && !v.indexes.covers(c.FID.Volume) && (!c.IsParity() || !v.isDissolved(ctx, c)) {
 			*s.cell(c.FID.Volume, c.FID.Key) -= maphash.Comparable(s.values, c.FID)
 		}
 	}

@@ -110,7 +110,7 @@ func (c *Checker) runUnasked(life context.Context) {
 	ended := make(chan struct{})
 	defer close(ended)
 	c.giveWay.Store(new(func() { cancel(); <-ended }))
-	v, err := c.begin(Options{Grace: time.Hour}, strings.NewReader(""))
+	v, err := c.begin(Options{Grace: time.Hour, Indexes: true}, strings.NewReader(""))
 	if err != nil { // an operator was faster
 		return
 	}

@@ -82,8 +82,19 @@ func (v *Run) visit(ctx context.Context, path store.Path, e *tree.Entry) error {
 	return v.match(ctx, suspect{path: path}, e)
 }
 
-// match compares the chunks of an entry with the listed blobs.
+// match compares an entry now, or when the indexes were asked for its chunks.
 func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
+	if !v.first || !slices.ContainsFunc(e.Chunks, func(c codec.Chunk) bool { return v.indexes.covers(c.FID.Volume) }) {
+		return v.compare(ctx, s, e)
+	}
+	if full := v.indexes.add(s, e); full {
+		return v.compareWaiting(ctx)
+	}
+	return nil
+}
+
+// compare compares the chunks of an entry with the listed blobs, and with the responses of the indexes.
+func (v *Run) compare(ctx context.Context, s suspect, e *tree.Entry) error {
 	s.chunks = len(e.Chunks)
 	for i := range e.Chunks {
 		fid := e.Chunks[i].FID
@@ -92,6 +103,10 @@ func (v *Run) match(ctx context.Context, s suspect, e *tree.Entry) error {
 			continue
 		case v.isUnreadable(fid):
 			if v.set.mark(fid, referred); !v.first {
+				continue
+			}
+		case v.first && v.indexes.covers(fid.Volume):
+			if v.indexes.has(fid) {
 				continue
 			}
 		case v.set.holds(fid.Volume, fid.Key):

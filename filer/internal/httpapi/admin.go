@@ -105,7 +105,7 @@ func (a adminRoutes) serveVerify(r *call) {
 }
 
 func parseVerify(q url.Values) (fsck.Options, error) {
-	v := fsck.Options{Grace: 10 * time.Minute, Fix: isTrue(q.Get("fix")), Move: isTrue(q.Get("moveDangling"))}
+	v := fsck.Options{Grace: 10 * time.Minute, Fix: isTrue(q.Get("fix")), Move: isTrue(q.Get("moveDangling")), Indexes: isTrue(q.Get("indexes"))}
 	if text := q.Get("graceSeconds"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 31)
 		if err != nil {

@@ -87,6 +87,7 @@ func Pages(cfg Config) map[string]Page {
 
 		wire.PathVolumeLog:      {httpx.AccessSecret, s.getLog, get},
 		wire.PathVolumeNeedles:  {httpx.AccessSecret, s.getNeedles, get},
+		wire.PathVolumeIndexes:  {httpx.AccessSecret, s.postIndexes, post},
 		wire.PathVolumeChecksum: {httpx.AccessSecret, s.getChecksum, get},
 		wire.PathVolumeRests:    {httpx.AccessSecret, s.getRun, get},
 		wire.PathVolumeSums:     {httpx.AccessSecret, s.getRuns, get},
