@@ -19,6 +19,8 @@ import (
 const (
 	maxJobs        = 32
 	maxOutputBytes = 1 << 20
+	// outputCut is a warning, because the part that is gone may have had one.
+	outputCut = "Warning: only the last 1 MiB of the output is shown.\n…"
 	// questionLife bounds the wait for consent: what the question says may not hold for long.
 	questionLife = 10 * time.Minute
 )
@@ -48,7 +50,10 @@ func (j *job) Write(p []byte) (int, error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.output = append(j.output, p...)
-	j.output = j.output[max(0, len(j.output)-maxOutputBytes):]
+	if len(j.output) > maxOutputBytes {
+		j.output = j.output[len(j.output)-maxOutputBytes:]
+		copy(j.output, outputCut)
+	}
 	return len(p), nil
 }
 

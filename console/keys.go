@@ -92,23 +92,31 @@ func showNewKey(v *visit) error {
 	if _, err := v.records(); err != nil {
 		return err
 	}
-	buckets := field{Name: "buckets", Label: "Buckets", Checks: []check{{Value: allBuckets, Label: "All buckets, also future ones"}}}
 	var page gateway.Buckets
 	s3, err := v.openGateway()
 	if err == nil {
 		page, err = s3.Buckets(v.asking, "", "")
-	}
-	for _, b := range page.List {
-		buckets.Checks = append(buckets.Checks, check{Value: b.Name, Label: b.Name})
 	}
 	rights := 0
 	if v.param("user") != "" {
 		rights = len(keyRights) - 1
 	}
 	v.Panels = []panel{v.refill(panel{Name: "create", Title: "New access key", Button: "Create key", Help: "The next page shows the secret key once.", Fields: []field{
-		{Name: "name", Label: "Name", Hint: "backup-job", Value: v.param("user"), Required: true}, keyRights.field("rights", "Rights", rights), buckets,
+		{Name: "name", Label: "Name", Hint: "backup-job", Value: v.param("user"), Required: true}, keyRights.field("rights", "Rights", rights), bucketsField(&page),
 		keyLives.field("expiry", "Expires after", 0), v.endpointField()}})}
 	return err // the form works without the list of buckets, too
+}
+
+// bucketsField offers the first page of the buckets.
+func bucketsField(page *gateway.Buckets) field {
+	f := field{Name: "buckets", Label: "Buckets", Checks: []check{{Value: allBuckets, Label: "All buckets, also future ones"}}}
+	for _, b := range page.List {
+		f.Checks = append(f.Checks, check{Value: b.Name, Label: b.Name})
+	}
+	if page.Next != "" {
+		f.Label = "The first " + number(len(page.List)).Text + " buckets. For other buckets, use weed key create"
+	}
+	return f
 }
 
 // chosenActions returns the actions that the form asks for.

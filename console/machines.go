@@ -25,10 +25,9 @@ func (v *clusterVisit) showDisks() error {
 		return err
 	}
 	for _, f := range problems.ByCause(problems.OfServers(&masters, &o, time.Now()), problems.Servers(&o)) {
-		if len(v.Findings) < maxFindings {
-			v.Findings = append(v.Findings, bannerOf(v.adviceStyle(&masters), &f))
-		}
+		v.Findings = append(v.Findings, bannerOf(v.adviceStyle(&masters), &f))
 	}
+	v.Findings = firstFindings(v.Findings)
 	machines := problems.Machines(&masters, &o)
 	for i := range machines {
 		v.Machines = append(v.Machines, machinePanel(&machines[i]))

@@ -16,6 +16,14 @@ import (
 
 const maxFindings = 60
 
+// firstFindings shortens a long list, and says so.
+func firstFindings(all []finding) []finding {
+	if more := len(all) - maxFindings; more > 0 {
+		return append(all[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})
+	}
+	return all
+}
+
 func total(o *wire.Overview) (sum wire.Usage) {
 	for _, u := range o.Collections {
 		sum = wire.Usage{Volumes: sum.Volumes + u.Volumes, Blobs: sum.Blobs + u.Blobs, Bytes: sum.Bytes + u.Bytes, GarbageBytes: sum.GarbageBytes + u.GarbageBytes}
@@ -58,9 +66,7 @@ func (v *clusterVisit) showOverview() error {
 	for _, f := range problems.ByCause(found, append(problems.MasterServers(&masters, time.Now()), servers...)) {
 		v.Findings = append(v.Findings, bannerOf(v.adviceStyle(&masters), &f))
 	}
-	if more := len(v.Findings) - maxFindings; more > 0 {
-		v.Findings = append(v.Findings[:maxFindings], finding{Level: bad, What: fmt.Sprintf("%d more problems are not listed: see Servers and Volumes.", more)})
-	}
+	v.Findings = firstFindings(v.Findings)
 	if len(v.Findings) == 0 {
 		v.Findings = []finding{{Level: good, What: "Everything is all right."}}
 	}
