@@ -30,6 +30,9 @@ type Config struct {
 	// MaxConnsPerHost bounds the connections to one server, busy ones and idle ones; a call that needs one
 	// more waits for it. An open Download holds one. Default 256.
 	MaxConnsPerHost int
+	// DetachDownloads exempts open Downloads from MaxConnsPerHost, so that slow readers delay no other call. The caller has to bound
+	// its Downloads, as a server does by the number of its own connections.
+	DetachDownloads bool
 	// MaxIdle is how long an unused connection is kept. It must stay below the servers' idle timeout of
 	// 30 s, so that it is this side that closes. Default 20 s.
 	MaxIdle time.Duration

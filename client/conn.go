@@ -71,6 +71,7 @@ type conn struct {
 	reused   bool        // served an earlier exchange
 	answered bool        // a byte of the answer has arrived
 	noReuse  bool
+	detached bool // it is busy, and has given its slot back
 }
 
 func newConn(h *host, nc net.Conn, ioTimeout time.Duration) *conn {

@@ -233,6 +233,9 @@ func (c *Client) openBody(ctx context.Context, cn *conn, o *outgoing, fid string
 	case n < 0:
 		d.r = &chunked{cn: cn, r: httputil.NewChunkedReader(cn.br)}
 	}
+	if n != 0 && c.cfg.DetachDownloads {
+		cn.host.detach(cn)
+	}
 	return d, nil
 }
 

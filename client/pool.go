@@ -29,7 +29,7 @@ type hostKey struct {
 // host is one server's share of the pool.
 type host struct {
 	addr  string
-	slots chan struct{} // one per connection that is busy; its capacity is the bound
+	slots chan struct{} // one per connection that is busy and not detached; its capacity is the bound
 
 	mu     sync.Mutex
 	users  int // calls between get and put: the host must not be forgotten
@@ -134,8 +134,16 @@ func (h *host) takeIdle() *conn {
 	return cn
 }
 
+// detach frees the slot of a connection that stays busy.
+func (h *host) detach(cn *conn) {
+	cn.detached = true
+	<-h.slots
+}
+
 // put takes a connection back whose exchange is complete, or drops it.
 func (h *host) put(cn *conn, reusable bool) {
+	hasSlot := !cn.detached
+	cn.detached = false
 	h.mu.Lock()
 	h.users--
 	keep := reusable && !h.closed && len(h.idle) < cap(h.slots)
@@ -145,7 +153,9 @@ func (h *host) put(cn *conn, reusable bool) {
 	}
 	h.mu.Unlock()
 	// Only now: whoever waits for the slot finds the connection.
-	<-h.slots
+	if hasSlot {
+		<-h.slots
+	}
 	if !keep {
 		cn.nc.Close()
 	}

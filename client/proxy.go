@@ -27,14 +27,36 @@ func (c *Client) Proxy(ctx context.Context, fid string, r *Request, vouches bool
 		case status == http.StatusNotFound, status == http.StatusTooManyRequests, status >= http.StatusInternalServerError:
 			return c.finishError(ctx, cn, o)
 		}
-		for name, value := range cn.head.All() {
-			r.AnswerField(name, value)
-		}
-		d, err = c.openBody(ctx, cn, o, fid)
+		d, err = c.openResponse(ctx, cn, o, fid, r)
 		return err
 	})
 	if err != nil {
 		return 0, nil, fmt.Errorf("proxy %s: %w", fid, err)
 	}
 	return status, d, nil
+}
+
+// ForwardRead is Forward for a GET or HEAD of a blob, whose response may have any size. The caller closes the Download.
+func (c *Client) ForwardRead(ctx context.Context, fid string, r *Request) (status int, d *Download, err error) {
+	o := &outgoing{method: r.Method, host: r.Host, path: r.Path, header: r.Header, idempotent: true}
+	cn, err := c.start(ctx, o)
+	if err == nil {
+		status = cn.head.StatusCode()
+		d, err = c.openResponse(ctx, cn, o, fid, r)
+	}
+	if err != nil {
+		return 0, nil, fmt.Errorf("forward the read of %s: %w", fid, err)
+	}
+	return status, d, nil
+}
+
+// openResponse is openBody that gives the headers to r.AnswerField.
+func (c *Client) openResponse(ctx context.Context, cn *conn, o *outgoing, fid string, r *Request) (*Download, error) {
+	// A response that openBody refuses must not leave its headers among the headers of the next copy.
+	if _, err := cn.length(o.method); err == nil && r.AnswerField != nil {
+		for name, value := range cn.head.All() {
+			r.AnswerField(name, value)
+		}
+	}
+	return c.openBody(ctx, cn, o, fid)
 }

@@ -59,6 +59,7 @@ func NewBackend(cfg Config, deps Deps) (_ *Backend, err error) {
 	forReads := client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Local: cfg.Local, Trust: guard.Peers()}
 	forUploads := forReads
 	forReads.MaxGetBytes, forUploads.RetryWait = httpapi.SmallReadBytes, -1
+	forReads.DetachDownloads = true // a client may pause its download for hours. MaxConns and the limit on reading ahead bound the downloads
 	if b.parts.Client, err = client.New(forReads); err != nil {
 		return nil, err
 	}

@@ -83,14 +83,18 @@ func New(cfg Config) (*Server, error) {
 	s.deflating = semaphore.NewWeighted(blobapi.DeflatingBytes)
 	s.images = imaging.NewWorkers()
 	s.metrics = newMetrics(s)
-	peers, err := client.New(client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers()})
+	// A reader may pause for hours. Each reader holds one download at most, in place of a file, so MaxConns bounds the downloads.
+	forPeers := client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers(), DetachDownloads: true}
+	forProxy := forPeers
+	forProxy.DataCenter = cfg.DataCenter
+	peers, err := client.New(forPeers)
 	if err != nil {
 		return nil, err
 	}
 	if s.reporting, err = client.New(client.Config{MaxConnsPerHost: report.Connections, Trust: cfg.Guard.Peers()}); err != nil {
 		return nil, errors.Join(err, peers.Close())
 	}
-	if s.proxying, err = client.New(client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Trust: cfg.Guard.Peers()}); err != nil {
+	if s.proxying, err = client.New(forProxy); err != nil {
 		return nil, errors.Join(err, peers.Close(), s.reporting.Close())
 	}
 	s.node = core.New(cfg.Logger, cfg.Guard, peers)

@@ -21,6 +21,8 @@ const (
 	RefusedLocked     Refusal = "object-locked"   // object lock protects the version. S3 has no code for that
 	RefusedMirrorFull Refusal = "mirror-full"     // what a mirror has set aside has reached its limit
 	RefusedFrozen     Refusal = "frozen-format"   // this kind of metadata store gets no later format
+	RefusedBadChunk   Refusal = "bad-chunk"       // a manifest lists a chunk that is missing or damaged
+	RefusedResizing   Refusal = "busy-resizing"   // too many pictures wait at a volume server
 
 	RefusedOtherColumn Refusal = "other-column" // the server does not have the column in the request's epoch
 )

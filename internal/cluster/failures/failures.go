@@ -24,8 +24,13 @@ const (
 // A Request is a kind of request. Both fields come from a fixed set, which bounds a Tally.
 type Request struct{ Role, Operation string }
 
-// isLastStop reports whether the server has already tried the other servers. Clients of masters and volume servers do that themselves.
-func (r Request) isLastStop() bool { return r.Role == wire.RoleFiler || r.Role == wire.RoleGateway }
+// ProxiedRead is the operation of a volume server that fetches a blob from another server for its client.
+const ProxiedRead = "proxied read"
+
+// isLastStop reports whether the server has already tried the other servers. Otherwise its clients do that themselves.
+func (r Request) isLastStop() bool {
+	return r.Role == wire.RoleFiler || r.Role == wire.RoleGateway || r.Operation == ProxiedRead
+}
 
 // A series is the failures of a kind of request that follow each other closely.
 type series struct {

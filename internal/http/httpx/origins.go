@@ -102,8 +102,15 @@ func (g *Guard) share(ctx *fasthttp.RequestCtx) {
 	if g == nil || g.Origins == nil {
 		return
 	}
+	// A response that comes from another server may have these headers already. Browsers refuse a response with two origins.
+	h := &ctx.Response.Header
 	for _, field := range g.Origins.Share(string(ctx.Request.Header.Peek(fasthttp.HeaderOrigin))) {
-		ctx.Response.Header.Add(field[0], field[1])
+		name, value := field[0], field[1]
+		if name == fasthttp.HeaderAccessControlAllowOrigin {
+			h.Set(name, value)
+		} else if !slices.ContainsFunc(h.PeekAll(name), func(line []byte) bool { return string(line) == value }) {
+			h.Add(name, value)
+		}
 	}
 }
 

@@ -25,7 +25,7 @@ type Config struct {
 	ReadRedirect       bool
 	FixOrientation     bool
 	// Proxy fetches the blobs of volumes that are not here. If it is nil, readers are redirected. It is not the client for other servers'
-	// requests, because slow readers must not take the connections that writes need.
+	// requests, because reads that wait for a holder must not take the connections that writes need.
 	Proxy *client.Client
 
 	Budget    *httpx.Budget       // for the bodies of uploads

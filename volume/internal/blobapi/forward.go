@@ -107,63 +107,29 @@ type copyPlace struct {
 
 var otherSilent = outage.Kind{Began: "another copy does not respond to a read either"}
 
-// notAnswered are the headers of another server's response that belong to the connection, and are not copied.
-var notAnswered = map[string]bool{
-	fasthttp.HeaderConnection: true, fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderDate: true, fasthttp.HeaderServer: true,
-	fasthttp.HeaderContentLength: true, "Keep-Alive": true,
-}
-
 // answerFromOther serves a read from another copy, for a blob that is damaged here and can't be repaired. It returns false, and has sent
 // nothing, if no other copy responds.
-func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member) bool {
+func (s *Handler) answerFromOther(ctx *fasthttp.RequestCtx, r *replica.Member, id blob.FileID) bool {
 	if len(ctx.Request.Header.Peek(wire.HeaderPassedOn)) > 0 {
 		return false
 	}
 	request := s.passedOn(ctx, wire.HeaderPassedOn)
-	request.Idempotent = true
 	for _, other := range s.node.OthersOf(r.Volume()) {
-		var fields []client.Field
-		length := -1
 		request.Host = other
-		request.AnswerField = func(name, value []byte) {
-			if string(name) == fasthttp.HeaderContentLength {
-				length, _ = fasthttp.ParseUint(value)
-			}
-			if !notAnswered[string(name)] {
-				fields = append(fields, client.Field{Name: string(name), Value: string(value)})
-			}
+		response, err := fetch(&request, func(within context.Context) (int, *client.Download, error) {
+			return s.node.Client.ForwardRead(within, id.String(), &request)
+		})
+		if err == nil && settlesRead(response.status) {
+			response.send(ctx)
+			return true
 		}
-		within, cancel := context.WithTimeout(context.Background(), passTimeout)
-		status, body, err := s.node.Client.Forward(within, &request, nil)
-		cancel()
-		if err != nil || !settlesRead(status) {
-			if err == nil {
-				err = fmt.Errorf("it responded %d", status)
-			}
-			s.node.Troubles.Note(&otherSilent, copyPlace{r.Volume(), other}, err, "volume", r.Volume(), "server", other)
-			continue
+		if err == nil {
+			_ = response.Close()
+			err = fmt.Errorf("it responded %d", response.status)
 		}
-		copyHead(ctx, status, fields)
-		if ctx.IsHead() {
-			ctx.Response.SkipBody = true
-			ctx.Response.Header.SetContentLength(length)
-		} else {
-			ctx.Response.SetBodyRaw(body)
-		}
-		return true
+		s.node.Troubles.Note(&otherSilent, copyPlace{r.Volume(), other}, err, "volume", r.Volume(), "server", other)
 	}
 	return false
-}
-
-// copyHead gives the response the status and the headers of another server's response.
-func copyHead(ctx *fasthttp.RequestCtx, status int, fields []client.Field) {
-	ctx.SetStatusCode(status)
-	ctx.Response.Header.SetNoDefaultContentType(true)
-	for _, f := range fields {
-		if status != fasthttp.StatusNotModified || f.Name != fasthttp.HeaderContentType { // which nobody has sent
-			ctx.Response.Header.Set(f.Name, f.Value)
-		}
-	}
 }
 
 // settlesRead reports whether another copy's response to a read is final.

@@ -67,7 +67,7 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 		if s.healer.HealAfter(v, &p, err) {
 			c, ok, err = s.lookUp(r, copied, v, &p, whole)
 		}
-		if ok && copied != nil && core.IsDamage(err) && s.answerFromOther(ctx, copied) {
+		if ok && copied != nil && core.IsDamage(err) && s.answerFromOther(ctx, copied, p.FileID) {
 			s.healer.NoteFailedRead(v, p.Key, true)
 			return
 		}

@@ -3,70 +3,70 @@ package blobapi
 import (
 	"context"
 	"errors"
-	"time"
+	"fmt"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/failures"
 	"weed/internal/http/httpx"
+	"weed/internal/http/imaging"
+	"weed/internal/wire"
 	"weed/storage"
+	"weed/volume/internal/core"
+	"weed/volume/internal/httperr"
 )
 
 // headerProxied marks the request of a proxy, so that two proxies with stale locations do not ask each other. It replaces
 // wire.HeaderPassedOn, which needs a connection that proves the secret.
 const headerProxied = "Weed-Proxied"
 
+var proxiedRead = failures.Request{Role: wire.RoleVolume, Operation: failures.ProxiedRead}
+
 // proxy serves a read from a server that holds the volume. The body is streamed.
 func (s *Handler) proxy(ctx *fasthttp.RequestCtx, id blob.FileID) {
-	var fields []client.Field
-	request := s.passedOn(ctx, headerProxied)
-	request.Host, request.AnswerField = s.cfg.URL, func(name, value []byte) {
-		if !notAnswered[string(name)] {
-			fields = append(fields, client.Field{Name: string(name), Value: string(value)})
-		}
-	}
-	// Only the wait for the headers has a deadline, because the reader may be slow.
-	fetch, cancel := context.WithCancel(context.Background())
-	deadline := time.AfterFunc(passTimeout, cancel)
-	status, body, err := s.cfg.Proxy.Proxy(fetch, id.String(), &request, s.node.Guard.ClosedToReaders())
-	deadline.Stop()
+	request, guard := s.passedOn(ctx, headerProxied), s.node.Guard
+	request.Host = s.cfg.URL
+	response, err := fetch(&request, func(within context.Context) (int, *client.Download, error) {
+		return s.cfg.Proxy.Proxy(within, id.String(), &request, guard.ClosedToReaders())
+	})
 	if err != nil {
-		cancel()
 		s.failProxy(ctx, id.Volume, err)
 		return
 	}
-	copyHead(ctx, status, fields)
-	switch stream := (&proxied{body, cancel}); {
-	case ctx.IsHead():
-		ctx.Response.SkipBody = true
-		ctx.Response.Header.SetContentLength(int(body.Size))
-		_ = stream.Close()
-	case body.Size < 0:
-		httpx.Unsized(ctx, stream)
-	default:
-		ctx.Response.SetBodyStream(stream, int(body.Size))
+	guard.NoteSuccess(proxiedRead)
+	if guard != nil {
+		here := ctx.LocalAddr() // the body may outlive ctx
+		response.interrupted = func() {
+			guard.Failures.Fail(proxiedRead, here.String(), "the server that has the volume has interrupted a download")
+		}
 	}
+	response.send(ctx)
 }
 
 func (s *Handler) failProxy(ctx *fasthttp.RequestCtx, id blob.VolumeID, err error) {
-	if errors.Is(err, client.ErrNotFound) {
+	// A client can cause the first cases in a healthy store, so they do not count as failures.
+	switch kind := client.RefusalOf(err); {
+	case errors.Is(err, client.ErrNotFound):
 		s.fail(ctx, storage.ErrNotFound)
-		return
+	case errors.Is(err, client.ErrInvalid):
+		s.fail(ctx, fmt.Errorf("%w: %v", core.ErrParameter, err))
+	case kind == wire.RefusedBadChunk:
+		s.fail(ctx, httperr.ErrChunk)
+	case kind == wire.RefusedResizing:
+		s.fail(ctx, imaging.ErrBusy)
+	default:
+		s.node.Troubles.Note(&otherSilent, copyPlace{volume: id}, err, "volume", id)
+		s.failElsewhere(ctx, "the volume is not here, and no server that has it serves the blob")
 	}
-	s.node.Troubles.Note(&otherSilent, copyPlace{volume: id}, err, "volume", id)
+}
+
+// failElsewhere fails the read of a volume that is not here. The client of a proxy has no other server to ask, so a proxy counts the failure.
+func (s *Handler) failElsewhere(ctx *fasthttp.RequestCtx, cause string) {
+	if s.cfg.Proxy != nil {
+		s.node.Guard.NoteFailure(ctx, proxiedRead, cause)
+	}
 	ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
-	httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "the volume is not here, and no server that has it serves the blob: try again")
-}
-
-// proxied is the body of another server's response.
-type proxied struct {
-	*client.Download
-	cancel context.CancelFunc
-}
-
-// Close implements io.Closer.
-func (p *proxied) Close() error {
-	defer p.cancel()
-	return p.Download.Close()
+	httpx.Error(ctx, fasthttp.StatusServiceUnavailable, cause+": try again")
 }

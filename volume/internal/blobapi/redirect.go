@@ -57,8 +57,7 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, fid blob.FileID) {
 	if len(holders) == 0 {
 		if silent {
 			s.node.Troubles.Note(&noLookup, nil, err, "volume", id)
-			ctx.Response.Header.Set(fasthttp.HeaderRetryAfter, "1")
-			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, "the volume is not here and no master says where it is: try again")
+			s.failElsewhere(ctx, "the volume is not here and no master says where it is")
 			return
 		}
 		_, here := s.node.Store.Volume(id)
