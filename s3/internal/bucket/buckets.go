@@ -19,15 +19,22 @@ import (
 	"weed/s3/xmlbody"
 )
 
-// maxBuckets is the most entries on a page of buckets.
-const maxBuckets = 10_000
+const (
+	// maxBuckets is the most entries on a page of buckets.
+	maxBuckets = 10_000
+	// maxUnpaged bounds the list for a client that asks for no pages. Such a client may take a first page for the whole list.
+	maxUnpaged = 100_000
+)
 
 // listBuckets lists the buckets that the client has a right in.
 func (h *Handlers) listBuckets(c *call.Request) error {
 	if c.Who.Name == access.Anonymous {
 		return s3err.AccessDenied
 	}
-	limit := maxBuckets
+	limit := maxUnpaged
+	if c.Params.Get("continuation-token") != "" {
+		limit = maxBuckets
+	}
 	if text := c.Params.Get("max-buckets"); text != "" {
 		var err error
 		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxBuckets {
@@ -48,6 +55,10 @@ func (h *Handlers) listBuckets(c *call.Request) error {
 			last = b.Name
 			if region != "" && region != b.Region() || !c.Rights.MaySee(&page[i]) {
 				continue
+			}
+			if len(answer.List) == maxUnpaged {
+				return s3err.InvalidRequest.Because("There are more than %d buckets, which is the limit of one response. Ask for pages with max-buckets, "+
+					"or run weed bucket list.", maxUnpaged)
 			}
 			if len(answer.List) == limit { // there is one more
 				answer.Next = answer.List[limit-1].Name

@@ -56,8 +56,8 @@ func setQuota(r *request) (Response, error) {
 
 const (
 	bucketsAtOnce = 1000
-	// maxListedObjects bounds the work for each bucket of a store that keeps no counts.
-	maxListedObjects = 1000
+	// maxListedObjects bounds the work for all buckets of a store that keeps no counts.
+	maxListedObjects = 1_000_000
 )
 
 type count struct {
@@ -103,6 +103,7 @@ func showServer(r *request) (Response, error) {
 		Servers []serverInfo `json:"servers"`
 	}
 	info.Mode, info.Servers = "online", []serverInfo{{"online", r.Host, "weed; cluster.status in weed shell shows its servers and disks"}}
+	var listed int64
 	for after, more := "", true; more; {
 		page, err := r.buckets.Buckets(r.ctx, "", after, bucketsAtOnce)
 		if err != nil {
@@ -111,9 +112,16 @@ func showServer(r *request) (Response, error) {
 		more = len(page) == bucketsAtOnce
 		for i := range page {
 			after = page[i].Name
-			usage, err := r.buckets.Usage(r.ctx, after, maxListedObjects)
+			usage, err := r.buckets.Usage(r.ctx, after, maxListedObjects+1-listed)
 			if err != nil && !errors.Is(err, objects.ErrNoBucket) {
 				return done, err
+			}
+			if usage.Listed {
+				listed += usage.Objects
+			}
+			if listed > maxListedObjects { // the response has no way to say "at least"
+				return done, notImplemented.because("The metadata store keeps no counts, and has more than %d objects, which is the limit of this call: "+
+					"run weed status, or weed bucket list -sizes", maxListedObjects)
 			}
 			info.Buckets.Count++
 			info.Objects.Count += usage.Objects
