@@ -43,7 +43,8 @@ func (s *s3Cluster) serveMaster(w http.ResponseWriter, r *http.Request) {
 		s.keys.Revision++
 		s.keys.Keys = slices.DeleteFunc(s.keys.Keys, func(k wire.S3Key) bool { return k.AccessKey == change.Key.AccessKey })
 		if r.URL.Path == wire.PathS3KeyPut {
-			s.keys.Keys = append(s.keys.Keys, change.Key)
+			at, _ := s.keys.Search(change.Key.AccessKey)
+			s.keys.Keys = slices.Insert(s.keys.Keys, at, change.Key)
 		}
 	}
 	_ = json.NewEncoder(w).Encode(s.keys)

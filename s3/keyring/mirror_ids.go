@@ -31,7 +31,7 @@ func sharedTraces(all traces) []wire.S3Key {
 
 // cutTraces separates the traces from the other records that a site has shared. It leaves out what is no valid suffix.
 func cutTraces(shared []wire.S3Key) (records []wire.S3Key, theirs traces) {
-	theirs = readTraces(&wire.S3Keys{Keys: shared})
+	theirs = tracesAmong(shared)
 	for _, t := range theirs {
 		maps.DeleteFunc(t.suffixes, func(_, suffix string) bool { return suffix != "" && access.NameOf("a"+access.SuffixMark+suffix) != "a" })
 	}

@@ -6,6 +6,7 @@ import (
 
 	"weed/internal/security/auth"
 	"weed/internal/security/secret"
+	"weed/internal/wire"
 	"weed/s3/access"
 	"weed/s3/request"
 )
@@ -66,4 +67,11 @@ func TestMirroredUsersOnlyReachMirrors(t *testing.T) {
 		t.Fatal(err)
 	}
 	want("promoted", alice, true, true, true)
+}
+
+func TestSharedTracesFollowTheUsers(t *testing.T) {
+	shared := []wire.S3Key{{AccessKey: "user/a"}, {AccessKey: "user/b"}, {AccessKey: "user/c"}, {AccessKey: traceName(7)}}
+	if records, theirs := cutTraces(shared); len(records) != 3 || len(theirs) != 1 {
+		t.Errorf("the records are %v, and the traces %v", records, theirs)
+	}
 }

@@ -59,9 +59,15 @@ func (t trace) suffix(hash string) string {
 // traces are the records of deletions, by their names.
 type traces map[string]trace
 
-func readTraces(now *wire.S3Keys) traces {
+func readTraces(now *wire.S3Keys) traces { return tracesAmong(withPrefix(now, wire.RetiredPrefix)) }
+
+// tracesAmong takes records in any order.
+func tracesAmong(records []wire.S3Key) traces {
 	all := traces{}
-	for _, k := range withPrefix(now, wire.RetiredPrefix) {
+	for _, k := range records {
+		if !wire.IsRetired(k.AccessKey) {
+			continue
+		}
 		t := trace{k.CreatedSecond, make(map[string]string, len(k.Actions))}
 		for _, action := range k.Actions {
 			if suffix, isDefault := strings.CutPrefix(action, otherNames); isDefault {
