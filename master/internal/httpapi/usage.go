@@ -21,6 +21,7 @@ type usage struct {
 	vacuums     space.Vacuums
 	recoding    map[state.ServerID]bool // the holders of coded volumes that are due for a vacuum
 	garbage     map[directory]uint64    // in copies and columns
+	chosen      map[directory]uint64    // the part of it whose vacuums are running or queued
 	vacuumBytes uint64                  // the size of the volumes that are due for a vacuum
 }
 
@@ -29,8 +30,12 @@ type directory struct {
 	ordinal int
 }
 
-// garbageOn returns the garbage that is known to be on one disk. Shards count only where the server has no other disk.
-func (u *usage) garbageOn(at directory) uint64 {
+// expectedOn returns the bytes that vacuums are freeing on one disk. While writers are paced, vacuums go on as long as there is garbage.
+// Shards count only where the server has no other disk.
+func (u *usage) expectedOn(at directory, paced bool) uint64 {
+	if !paced {
+		return u.chosen[at]
+	}
 	if s := u.of(at.server); len(s.Disks) == 1 {
 		return s.GarbageBytes
 	}
@@ -41,7 +46,7 @@ func (u *usage) garbageOn(at directory) uint64 {
 func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 	t := h.Term
 	u := usage{Overview: o, servers: map[state.ServerID]*wire.ServerOverview{}, losses: t.Machine.Survive().Losses, vacuums: h.Redundancy.Freeing.Vacuums(),
-		recoding: map[state.ServerID]bool{}, garbage: map[directory]uint64{}}
+		recoding: map[state.ServerID]bool{}, garbage: map[directory]uint64{}, chosen: map[directory]uint64{}}
 	var names []state.ServerID
 	t.Tree.WalkServers(func(s topology.ServerStatus) {
 		_, shardBytes := h.Redundancy.ShardsOn(state.ServerID(s.Name))
@@ -74,8 +79,8 @@ func (h statusRoutes) addUsage(o *wire.Overview) (vacuumBytes uint64) {
 		s.Disks = h.Health.Growth.Forecast(string(name), s.Disks, s.GarbageBytes, t.Now())
 		for i := range s.Disks {
 			d := &s.Disks[i]
-			d.Freeing = d.ShortBytes > 0 && d.ShortBytes < u.garbageOn(directory{name, i}) &&
-				(u.vacuums.Freeing[string(name)] || u.recoding[name] && h.Redundancy.Freeing.Pace() > 0)
+			paced := u.vacuums.Freeing[string(name)] || u.recoding[name] && h.Redundancy.Freeing.Pace() > 0
+			d.Freeing = d.ShortBytes > 0 && d.ShortBytes < u.expectedOn(directory{name, i}, paced)
 		}
 	}
 	return u.vacuumBytes
@@ -137,6 +142,9 @@ func (u *usage) addCopy(server state.ServerID, info wire.VolumeInfo, v *state.Vo
 		info.DeletedByteCount = uint64(share * float64(info.SizeBytes))
 	}
 	u.garbage[directory{server, info.Disk}] += info.DeletedByteCount
+	if u.vacuums.Chosen[blob.VolumeID(info.ID)] && !v.Coding().Sealed { // a coded volume may wait for space itself
+		u.chosen[directory{server, info.Disk}] += info.DeletedByteCount
+	}
 	if u.of(server).Add(&info); share >= u.GarbageThreshold {
 		u.DueBytes += info.DeletedByteCount
 	}
