@@ -24,13 +24,6 @@ type crew struct {
 	copies map[*volumeCopy]bool
 }
 
-// await calls wait without the mutex.
-func (c *crew) await(wait func() error) error {
-	c.mu.Unlock()
-	defer c.mu.Lock()
-	return wait()
-}
-
 // update puts the progress of all copies into the draft.
 func (c *crew) update(ctx context.Context) error {
 	for one := range c.copies {

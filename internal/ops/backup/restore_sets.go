@@ -50,7 +50,7 @@ func (s *savedSet) isSettled() bool {
 }
 
 // savedSets returns the sets of which a point has all data columns, the largest first. The columns of a set that was dissolving become
-// ordinary volumes, as do those of a set of which an interrupted restore has sent an ordinary volume.
+// ordinary volumes, as do the columns of a set that an interrupted restore has begun as ordinary volumes.
 func (sh *shape) savedSets(present []*repo.Volume) (sets []*savedSet) {
 	all, ordinary := sh.point.Volumes, map[uint64]bool{}
 	for _, v := range present {

@@ -105,7 +105,7 @@ func (r *setReader) inLogOrder() []blob.Key {
 	})
 }
 
-// read fills in some of r.fragments, and returns those of the wanted positions that match the checksums from the time of the write.
+// read fills in some of r.fragments, and returns the wanted positions that match the checksums from the time of the write.
 func (r *setReader) read(ctx context.Context, key blob.Key, wanted positions) positions {
 	untried := (r.listed[key].in | r.ordinary) &^ r.failed
 	var got, intact positions

@@ -44,17 +44,19 @@ type volumeCopy struct {
 	segments []repo.Segment // valid once edited is set
 	edited   bool
 	end      int64 // of the segments, in the log
+
+	compactions int // that have made it start again
 }
 
 func (c *volumeCopy) run(ctx context.Context) (gone bool, err error) {
 	c.end = c.volume.Length()
-	for progress, compactions := time.Now(), 0; ; {
+	for progress := time.Now(); ; {
 		before := c.end
 		if err = c.try(ctx); c.end != before {
 			progress = time.Now()
 		}
 		if errors.Is(err, client.ErrCompacted) {
-			compactions++
+			c.compactions, progress = c.compactions+1, time.Now()
 		}
 		switch {
 		case err == nil:
@@ -63,14 +65,24 @@ func (c *volumeCopy) run(ctx context.Context) (gone bool, err error) {
 			return true, nil
 		case !errors.As(err, new(sourceError)):
 			return false, err
-		case remote.IsDenied(err) || time.Since(progress) > remote.Patience || compactions > maxCompactions || !c.pause(ctx):
+		case remote.IsDenied(err) || time.Since(progress) > remote.Patience || c.compactions > maxCompactions || !c.pause(ctx):
 			return false, fmt.Errorf("volume %d can't be copied: %w", c.volume.ID, err)
 		}
 	}
 }
 
+// await calls wait while the other copies go on. But a server keeps a compacted log only while the reads follow each other closely. So a
+// copy that has lost its log twice no longer shares a slow target.
+func (c *volumeCopy) await(wait func() error) error {
+	if c.compactions < 2 {
+		c.crew.mu.Unlock()
+		defer c.crew.mu.Lock()
+	}
+	return wait()
+}
+
 func (c *volumeCopy) pause(ctx context.Context) bool {
-	return c.crew.await(func() error { pause.For(ctx, remote.RetryPause); return ctx.Err() }) == nil
+	return c.await(func() error { pause.For(ctx, remote.RetryPause); return ctx.Err() }) == nil
 }
 
 func (c *volumeCopy) saveIfDue(ctx context.Context) error {
@@ -85,7 +97,7 @@ type sourceError struct{ error }
 func (e sourceError) Unwrap() error { return e.error }
 
 func (c *volumeCopy) try(ctx context.Context) (err error) {
-	err = c.crew.await(func() (err error) {
+	err = c.await(func() (err error) {
 		c.log, err = c.job.cluster.Client.OpenVolumeLog(ctx, c.volume.ID, c.volume.Collection)
 		return err
 	})
@@ -119,7 +131,7 @@ func (c *volumeCopy) try(ctx context.Context) (err error) {
 
 // read fills p from an offset of the log.
 func (c *volumeCopy) read(ctx context.Context, p []byte, offset int64) error {
-	return c.crew.await(func() error {
+	return c.await(func() error {
 		for piece := range slices.Chunk(p, wire.MaxLogBytes) {
 			if err := c.log.Read(ctx, piece, offset); err != nil {
 				return sourceError{err}
