@@ -79,11 +79,20 @@ func (v *Volume) Unlinked() bool {
 	return diskErr == nil && closedErr == nil
 }
 
-// HasWholeLog reports whether the log's file has its name and its length. It may be false for a moment during a compaction.
-func (v *Volume) HasWholeLog() bool {
+// CheckEnds finds out cheaply whether a part of the log is gone. It looks at the name and the length of the file, and reads the last byte
+// of each data shard. It may fail for a moment during a compaction. Errors: erasure.ErrLost, *CorruptError, or the disk's.
+func (v *Volume) CheckEnds() error {
 	dat, committed := v.dat(), v.SizeBytes()
 	size, err := dat.Size()
-	return err == nil && size >= committed && !v.Unlinked()
+	if err == nil && (size < committed || v.Unlinked()) {
+		return &CorruptError{Path: dat.Name(), Offset: size, Reason: "the file was truncated or deleted"}
+	}
+	if coded, ok := dat.(*codedFile); ok {
+		for number := 0; number < coded.code.Data && err == nil; number++ {
+			err = record.ReadFull(dat, make([]byte, 1), coded.code.PieceAt(number)+coded.code.Pieces[number].Bytes-1)
+		}
+	}
+	return err
 }
 
 func (v *Volume) lookLive(file vfs.File, before int64, key blob.Key, loc index.Location, verify bool, scratch []byte) (LiveNeedle, error) {

@@ -38,7 +38,7 @@ type LiveNeedle struct {
 
 // PathVolumeIndexes looks keys up in the indexes of a server's volumes, and reads no log: POST IndexKeys -> IndexKeys. The response has the
 // keys that are missing. It leaves out each volume whose index does not prove that its blobs are there. A volume that is asked for no key
-// also has the length of its log checked. Servers up to 0.6.0 do not have this path.
+// also has the ends of its log and of its shards checked. Servers up to 0.6.0 do not have this path.
 const PathVolumeIndexes = "/internal/volume/indexes"
 
 // MaxIndexKeys bounds the keys in one request to PathVolumeIndexes, and also its volumes.

@@ -339,3 +339,13 @@ func TestWrongKeyInTheIndexDoesNotReachTheHead(t *testing.T) {
 		t.Errorf("the log was replaced: %v", err)
 	}
 }
+
+func TestEndsShowLostShards(t *testing.T) {
+	c := coded(t)
+	must(t, c.restarted(without(shardFile(0))).CheckEnds())
+	for data := range 2 {
+		if err := c.restarted(without(shardFile(data), shardFile(2))).CheckEnds(); !errors.Is(err, erasure.ErrLost) {
+			t.Errorf("without shard %d and the parity: %v", data, err)
+		}
+	}
+}

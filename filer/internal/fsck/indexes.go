@@ -16,8 +16,9 @@ import (
 )
 
 const (
-	// indexTime bounds one request. The first request to a server looks at the file of each volume.
-	indexTime = 30 * time.Second
+	indexTime = 30 * time.Second // for one request
+	// probesAtOnce bounds the volumes in the first requests, in which each shard costs a seek.
+	probesAtOnce = 32
 	// seekEvery is how often the masters are asked for the volumes whose index has stopped responding.
 	seekEvery = 2 * time.Second
 )
@@ -70,7 +71,7 @@ type question struct {
 
 func (q questions) add(server string, id blob.VolumeID, keys ...uint64) {
 	all := q[server]
-	if len(all) == 0 || all[len(all)-1].size == wire.MaxIndexKeys {
+	if len(all) == 0 || all[len(all)-1].size == wire.MaxIndexKeys || keys == nil && all[len(all)-1].size == probesAtOnce {
 		all = append(all, &question{keys: wire.IndexKeys{}})
 		q[server] = all
 	}
@@ -84,10 +85,10 @@ func (x *indexes) send(ctx context.Context, q questions, hear func(server string
 	asks.SetLimit(4 * asksAtOnce)
 	for server, all := range q {
 		asks.Go(func() error {
-			ctx, cancel := context.WithTimeout(ctx, indexTime)
-			defer cancel()
 			for _, one := range all {
-				if err := x.client.PostJSON(ctx, server, wire.PathVolumeIndexes, one.keys, &one.missing); err != nil {
+				ctx, cancel := context.WithTimeout(ctx, indexTime)
+				err := x.client.PostJSON(ctx, server, wire.PathVolumeIndexes, one.keys, &one.missing)
+				if cancel(); err != nil {
 					one.missing = nil
 					return err
 				}
@@ -106,7 +107,7 @@ func (x *indexes) send(ctx context.Context, q questions, hear func(server string
 	}
 }
 
-// seek finds the server for each volume whose first copy is sound. Only the masters know whether a volume has enough shards.
+// seek finds the server for each volume whose first copy is sound. Only the masters know of damage inside shards.
 func (x *indexes) seek(ctx context.Context, volumes []client.Volume) error {
 	if err := x.client.AttachErasure(ctx, volumes); err != nil {
 		return err

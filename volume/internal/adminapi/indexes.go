@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -33,11 +34,7 @@ func (s *handler) postIndexes(ctx *fasthttp.RequestCtx) {
 	}
 	for id, keys := range asked {
 		v, err := s.node.Volume(blob.VolumeID(id))
-		if err != nil || !s.isSound(v) {
-			continue
-		}
-		if len(keys) == 0 && !v.HasWholeLog() {
-			s.cfg.Scrubber.Order(v.ID()) // which reports the damage from then on
+		if err != nil || !s.isSound(v) || len(keys) == 0 && !s.hasEnds(v) {
 			continue
 		}
 		missing[id] = slices.DeleteFunc(keys, func(key uint64) bool {
@@ -53,4 +50,12 @@ func (s *handler) isSound(v *replica.Volume) bool {
 	_, unsettled := s.node.SettledEnd(v)
 	return unsettled == nil && v.ReadOnly()&(storage.CauseDamaged|storage.CauseDisk) == 0 && !v.HasMarks() && !v.HasGaps() && !v.LostEnd() &&
 		!v.HasSuspects() && s.cfg.Scrubber.CountDamaged(v) == 0
+}
+
+func (s *handler) hasEnds(v *replica.Volume) bool {
+	err := v.CheckEnds()
+	if errors.Is(err, storage.ErrCorrupt) {
+		s.cfg.Scrubber.Order(v.ID()) // which reports the damage from then on
+	}
+	return err == nil
 }
