@@ -32,7 +32,7 @@ type Twins struct {
 	Members   []ServerID // the primary first
 }
 
-// HasTwins reports whether the set's twins are those of a position.
+// HasTwins reports whether the set's twins belong to a position.
 func (s *Set) HasTwins(position int) bool {
 	return len(s.Twins.Members) > 0 && s.Twins.Position == position
 }
@@ -52,7 +52,7 @@ type Column struct {
 	Target   ServerID
 	// Checked is the incarnation of the holder in which the column was created, or was last compared with the other columns.
 	Checked uint64
-	// Ordinary says that a volume has taken the place of this data column, for good. The column has no holder then.
+	// Ordinary says that a volume has taken the place of this data column permanently. The column has no holder then.
 	Ordinary bool
 }
 

@@ -29,7 +29,7 @@ func (s *stripedStore) awaitDeleted(fragments []codec.Chunk) {
 	}
 }
 
-// startSeparateServers starts an empty store for stripes of 2+1, and returns its master too. secretFile is that of another store, or "".
+// startSeparateServers starts an empty store for stripes of 2+1, and returns its master too. secretFile belongs to another store, or "".
 func startSeparateServers(t *testing.T, volumeServers int, secretFile string) (*checkedStore, *testcluster.Server) {
 	s, c := &checkedStore{stripedStore: newStripedStore(t, 1, 0)}, testcluster.New(t)
 	s.secret = cmp.Or(secretFile, s.secret)

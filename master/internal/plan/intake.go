@@ -38,7 +38,7 @@ func (f *Facts) isDueEarly() bool {
 	return onFull && f.Losses > 0 && !f.Tight && !f.nearlyEmpty()
 }
 
-// IntakeOf returns the bytes of new blobs that fit as stripes like those of a set.
+// IntakeOf returns the bytes of new blobs that fit as stripes of a set's scheme.
 func (c *Cluster) IntakeOf(set *state.Set) int64 {
 	spare, _, _ := c.pool(func(s *Server) int64 { return s.Free.Spare })
 	return spare.Fits(c.layoutOf(set.Scheme, set.Placement))
