@@ -77,3 +77,23 @@ func TestStoreThatDeletesAsMuchAsItWritesRefusesNothing(t *testing.T) {
 		t.Error("the writers were never given a pace")
 	}
 }
+
+func TestDamagedGarbageOfACodedVolumeIsVacuumed(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 1, 48, equal(3, 8))
+	s.fillTo(s.usable() / 3)
+	s.remove(0.02)
+	s.rest()
+	s.mu.Lock()
+	d := s.disks[0]
+	for id, c := range d.copies {
+		if c.Code != 0 && c.DeletedByteCount > 0 {
+			d.needsVacuum = id
+		}
+	}
+	s.mu.Unlock()
+	s.rest()
+	if c := d.copies[d.needsVacuum]; c == nil || c.DeletedByteCount > 0 || c.Code == 0 {
+		t.Errorf("volume %d is %+v\n%s", d.needsVacuum, c, s)
+	}
+}

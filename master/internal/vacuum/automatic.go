@@ -48,7 +48,6 @@ func (a *automatic) round() {
 	able, plain := a.candidates(servers)
 	a.declines = markDying(able, a.declines, t.Now(), t.Cfg.Pulse)
 	choice := choose(servers, able, t.Cfg.GarbageThreshold, t.Cfg.LateVacuums)
-	a.runner.Freeing.NoteVacuums(choice)
 	for i := range able {
 		if c := &able[i]; !c.Coded { // the planner vacuums the others
 			c.Class = classFor(c, servers).String()
@@ -56,6 +55,12 @@ func (a *automatic) round() {
 		}
 	}
 	urgent := a.urgent(plain)
+	for i := range able {
+		if id := able[i].ID; urgent[id] { // the planner and status know only the choice
+			choice.Chosen[id] = true
+		}
+	}
+	a.runner.Freeing.NoteVacuums(choice)
 	for here, queue := range a.queue(plain, urgent, func(at *compaction.Volume) error {
 		if choice.Due(at.ID, at.Primary, at.Share(), t.Cfg.GarbageThreshold) || at.Short && at.Share() >= t.Cfg.GarbageThreshold {
 			return nil
