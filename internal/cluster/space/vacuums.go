@@ -8,6 +8,8 @@ type Vacuums struct {
 	Late map[string]bool
 	// Chosen has the volumes that are vacuumed now, whatever their share of garbage is.
 	Chosen map[blob.VolumeID]bool
+	// Retried has the chosen volumes whose vacuum has failed not long ago. Nobody should count on their space.
+	Retried map[blob.VolumeID]bool
 	// Freeing has the servers that are short of space for their writers, and that will get more from vacuums.
 	Freeing map[string]bool
 }

@@ -142,7 +142,8 @@ func (u *usage) addCopy(server state.ServerID, info wire.VolumeInfo, v *state.Vo
 		info.DeletedByteCount = uint64(share * float64(info.SizeBytes))
 	}
 	u.garbage[directory{server, info.Disk}] += info.DeletedByteCount
-	if u.vacuums.Chosen[blob.VolumeID(info.ID)] && !v.Coding().Sealed { // a coded volume may wait for space itself
+	// A coded volume may wait for space itself.
+	if id := blob.VolumeID(info.ID); u.vacuums.Chosen[id] && !u.vacuums.Retried[id] && !v.Coding().Sealed {
 		u.chosen[directory{server, info.Disk}] += info.DeletedByteCount
 	}
 	if u.of(server).Add(&info); share >= u.GarbageThreshold {

@@ -56,8 +56,8 @@ func (a *automatic) round() {
 	}
 	urgent := a.urgent(plain)
 	for i := range able {
-		if id := able[i].ID; urgent[id] { // the planner and status know only the choice
-			choice.Chosen[id] = true
+		if c := &able[i]; urgent[c.ID] || choice.Chosen[c.ID] { // the planner and status know only the choice
+			choice.Chosen[c.ID], choice.Retried[c.ID] = true, c.retried
 		}
 	}
 	a.runner.Freeing.NoteVacuums(choice)
@@ -124,6 +124,7 @@ func (a *automatic) candidates(servers map[string]server) (able []candidate, lac
 		case at.Short || !at.Complete:
 			lacking = append(lacking, at)
 		default:
+			c.retried = r.reason != ""
 			able = append(able, c)
 		}
 	}

@@ -39,6 +39,7 @@ type candidate struct {
 	holders []string // of its copies, or of its shards
 	gain    int64    // for each holder
 	dying   bool     // its blobs are being deleted
+	retried bool     // see space.Vacuums
 }
 
 // rank is higher for the better vacuum. Much of what a vacuum would copy from a dying volume is garbage soon after.
@@ -53,7 +54,7 @@ func (c *candidate) rank() float64 {
 //
 // The later a volume is vacuumed, the less is left to copy. So a server gets only as many vacuums as its space asks for.
 func choose(servers map[string]server, all []candidate, threshold float64, late bool) space.Vacuums {
-	v := space.Vacuums{Late: map[string]bool{}, Chosen: map[blob.VolumeID]bool{}, Freeing: map[string]bool{}}
+	v := space.Vacuums{Late: map[string]bool{}, Chosen: map[blob.VolumeID]bool{}, Retried: map[blob.VolumeID]bool{}, Freeing: map[string]bool{}}
 	garbage, freed := map[string]int64{}, map[string]int64{}
 	for i := range all {
 		for _, name := range all[i].holders {
