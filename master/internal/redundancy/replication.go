@@ -33,12 +33,18 @@ func (c *Controller) ChangeReplication(volumes []*state.Volume, p blob.Placement
 // Replicate is ChangeReplication that also takes volumes whose shards survive less than the new placement. Those are encoded again.
 func (c *Controller) Replicate(volumes []*state.Volume, p blob.Placement, dry bool) (sum client.CopiesPlan, err error) {
 	var steps []state.PlacementStep
-	var raised []*state.Volume // these have the placement already, and now keep it on the way back
+	var records []state.ErasureChange // of the volumes whose members stay
 	t, servers := c.term, c.look().Rehearse()
 	for _, v := range volumes {
 		record := v.Coding()
-		if record.Raised && v.Wanted() == p {
-			raised = append(raised, v)
+		switch {
+		case record.Raised && v.Wanted() == p: // it now keeps the placement on the way back to copies
+			record.Raised, record.Before = false, blob.Placement{}
+			records = append(records, v.ChangeErasure(record))
+		case record.Code.ID != 0 && p.Copies() <= record.Code.Scheme.Parity && p.Copies() < v.Asked().Copies():
+			// The index needs its members as long as the shards stay. But the shards must follow the lower rule when machines join.
+			record.Raised, record.Before = true, p
+			records = append(records, v.ChangeErasure(record))
 		}
 		if record.Raised && record.Before == p || v.Placement == p && !v.Change.Pending() {
 			sum.Unchanged++
@@ -61,10 +67,8 @@ func (c *Controller) Replicate(volumes []*state.Volume, p blob.Placement, dry bo
 	} else if len(steps) > 0 {
 		t.Log.Info("the replication of volumes is being changed", "volumes", len(steps), "replication", p.String())
 	}
-	for i := 0; i < len(raised) && err == nil; i++ {
-		record := raised[i].Coding()
-		record.Raised, record.Before = false, blob.Placement{}
-		err = c.write(raised[i].ChangeErasure(record))
+	for i := 0; i < len(records) && err == nil; i++ {
+		err = c.write(records[i])
 	}
 	return sum, err
 }

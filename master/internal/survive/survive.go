@@ -104,7 +104,7 @@ func (c *Controller) set(losses int, dry bool) (wire.SurvivePlan, error) {
 				return plan, err
 			}
 		}
-		copies, err := c.runner.Replicate(c.volumesWith(former, to), to, true)
+		copies, err := c.runner.Replicate(c.volumesWith(former), to, true)
 		if err != nil {
 			return plan, c.withAdvice(err, losses)
 		}
@@ -148,12 +148,10 @@ func (c *Controller) mastersKnow() error {
 }
 
 // volumesWith returns the volumes that have the former default placement, and are to get another. A volume with any other placement has it
-// from its collection or its writer, and keeps it. A volume whose shards survive as much as a higher placement keeps that placement, which costs
-// only a copy of its index. Any other volume is lowered, so that a raise that lacks the space can be taken back.
-func (c *Controller) volumesWith(former, to blob.Placement) (volumes []*state.Volume) {
+// from its collection or its writer, and keeps it.
+func (c *Controller) volumesWith(former blob.Placement) (volumes []*state.Volume) {
 	for v := range c.term.Machine.View().Volumes() {
-		code := v.Coding().Code
-		if node.Served(v) && v.Asked() == former && (to.Copies() > former.Copies() || code.ID == 0 || code.Scheme.Parity < former.Copies()-1) {
+		if node.Served(v) && v.Asked() == former {
 			volumes = append(volumes, v)
 		}
 	}
@@ -180,7 +178,7 @@ func (c *Controller) changeVolumes() error {
 	if err := c.runner.Sets.SetPlacement(to, func(s *state.Set) bool { return s.Placement == record.Former }); err != nil {
 		return err
 	}
-	if volumes := c.volumesWith(record.Former, to); len(volumes) > 0 && record.Former != to {
+	if volumes := c.volumesWith(record.Former); len(volumes) > 0 && record.Former != to {
 		_, err := c.runner.Replicate(volumes, to, false)
 		return err
 	}
