@@ -82,3 +82,14 @@ func TestLaterFormat(t *testing.T) {
 		t.Errorf("a file of a later format: %v", err)
 	}
 }
+
+func TestImpossibleFormatIsDamage(t *testing.T) {
+	dir := t.TempDir()
+	s := open(t, dir)
+	if err := errors.Join(s.db.setFormat(format|1<<45), s.Close()); err != nil && !errors.Is(err, store.ErrDamaged) {
+		t.Fatal(err)
+	}
+	if _, err := openWith(dir, usual); !errors.Is(err, store.ErrDamaged) {
+		t.Errorf("a flipped bit passes for a later release: %v", err)
+	}
+}

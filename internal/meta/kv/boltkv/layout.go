@@ -115,6 +115,9 @@ func (l *layout) read(tx *bbolt.Tx) error {
 	switch {
 	case tables.err != nil:
 		return tables.err
+	case l.format > math.MaxUint8: // no release writes that, and a member has to fetch its copy again
+		l.format &= math.MaxUint8 // for Salvage
+		return db.damaged("the number of its format is damaged")
 	case l.format > stripesFormat:
 		return fmt.Errorf("open %s: its format is %d, this version of weed knows 1 to %d only", db.path, l.format, stripesFormat)
 	case unknown != "":
