@@ -222,7 +222,7 @@ func (d *Decoder) Uint32() uint32 {
 // Count returns the number of things that take at least size bytes each.
 func (d *Decoder) Count(size int) int {
 	n := d.Uvarint()
-	if n > uint64(len(d.b)/size) {
+	if left := uint64(len(d.b)); n > left || n*uint64(size) > left { // a division would take most of the time of a short text
 		d.Fail()
 		return 0
 	}

@@ -131,6 +131,9 @@ var errNoAlias = errors.New("its version id does not lead to it: fs.meta.save an
 
 // CheckAlias returns an error if the version in a row of Objects or History can't be found by its id.
 func (v Versions) CheckAlias(ctx context.Context, bucket string, row *store.Row) error {
+	if lacksVersionID(row.Head) {
+		return nil
+	}
 	var o Object
 	if _, err := o.decodeBrief(row.Head); err != nil || !o.needsAlias() {
 		return err

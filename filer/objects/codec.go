@@ -458,6 +458,18 @@ func ChunksIn(value []byte) ([]codec.Chunk, error) {
 
 func (c *content) fids() []string { return codec.FIDs(c.chunks) }
 
+// lacksVersionID reads only the beginning of a head. It is false if that can't be read.
+func lacksVersionID(head []byte) bool {
+	if len(head) < 2 || head[0] != headLayout {
+		return false
+	}
+	d := codec.NewSharing(head[2:])
+	d.Varint() // the time
+	d.Size()
+	d.Text() // the ETag
+	return d.Text() == "" && !d.Bad()
+}
+
 // SizeOf returns the size of an object from the head of its row, or 0 if the head can't be read.
 func SizeOf(head []byte) int64 {
 	if len(head) < 2 || head[0] != headLayout {

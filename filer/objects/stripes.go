@@ -95,3 +95,8 @@ func (o *Object) portable() *Object {
 	}
 	return &plain
 }
+
+// MayHaveStripes is false for most values in which ChunksIn would find no fragment, and decodes nothing. A head with stripes has a field for that.
+func MayHaveStripes(value []byte) bool {
+	return len(value) >= 2 && (value[0] != headLayout || value[1]&flagFields != 0)
+}

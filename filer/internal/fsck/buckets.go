@@ -15,8 +15,9 @@ import (
 )
 
 // readBuckets calls visit for each row of the S3 buckets, as an entry without a path in the tree. An unreadable row is reported as a failure, because
-// its chunks are unknown.
+// its chunks are unknown. visit must not keep the entry.
 func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, buckets.RowRef, *tree.Entry) error) error {
+	var e tree.Entry
 	return v.checker.Buckets.VisitBuckets(ctx, "", retry, func(*store.Record) error { return nil }, func(at buckets.RowRef, row *store.Row) error {
 		v.looked.Add(1)
 		chunks, err := objects.Chunks(row)
@@ -27,7 +28,8 @@ func (v *Run) readBuckets(ctx context.Context, visit func(context.Context, bucke
 		if v.first && at.Set <= store.History {
 			v.checkAlias(ctx, at, row)
 		}
-		return visit(ctx, at, &tree.Entry{Chunks: chunks})
+		e.Chunks = chunks
+		return visit(ctx, at, &e)
 	})
 }
 

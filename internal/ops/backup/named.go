@@ -21,7 +21,7 @@ type namedStripes struct {
 // note adds the stripes of a row.
 func (n *namedStripes) note(row kv.Write) error {
 	value := kvstore.ObjectValue(row)
-	if len(value) == 0 {
+	if !objects.MayHaveStripes(value) {
 		return nil
 	}
 	chunks, _ := objects.ChunksIn(value) // a row that can't be decoded is saved as it is
