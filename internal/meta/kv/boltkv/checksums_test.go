@@ -188,6 +188,26 @@ func TestSalvageAfterAFlip(t *testing.T) {
 	})
 }
 
+func TestSalvageFollowsNoOffsetIntoTheNextPage(t *testing.T) {
+	db, _ := withRows(t, countingUp)
+	err := db.inspect(func(snap *snapshot) error {
+		c := snap.walk(kv.Rows, snap.pages)
+		c.seek("")
+		p, s := c.path[c.depth].treePage, &salvage{Report: Report{Checksums: true}, layout: snap.layout}
+		c.seek(countingUp(p.count))
+		p.data = slices.Concat(p.data, c.path[c.depth].data)
+		offset := p.data[pageHeadBytes+(p.count-1)*elementBytes+4:]
+		native.PutUint32(offset, native.Uint32(offset)^uint32(db.pageBytes))
+		if rows := maps.Collect(s.soundRows(kv.Rows, &p)); len(rows) != p.count-1 {
+			t.Errorf("%d of %d rows count as intact", len(rows), p.count)
+		}
+		return c.err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
 func TestSalvageTakesTheLogs(t *testing.T) {
 	dir, to := frozen(t), t.TempDir()
 	report, err := Salvage(t.Context(), dir, to, func(damage string) { t.Error(damage) })

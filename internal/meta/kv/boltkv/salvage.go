@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"maps"
 	"os"
 	"path/filepath"
@@ -307,10 +308,31 @@ func (s *salvage) sound(t kv.Table, key, stored []byte) []byte {
 	return nil
 }
 
+// judgedRows yields each row of a leaf, with a nil value if the row is damaged.
+func (s *salvage) judgedRows(t kv.Table, p *treePage) iter.Seq2[[]byte, []byte] {
+	return func(yield func(key, value []byte) bool) {
+		i, followsSound, seen := 0, false, map[string]bool{}
+		for key, stored := range p.looseRows() {
+			value := s.sound(t, key, stored)
+			// Where rows have one size, a flipped offset can lead to another row with a right checksum. The last offset can lead into
+			// another page, which may be outdated.
+			if seen[string(key)] || i == p.count-1 && followsSound && !p.isElement(i) {
+				value = nil
+			}
+			if i, followsSound = i+1, value != nil; followsSound {
+				seen[string(key)] = true
+			}
+			if !yield(key, value) {
+				return
+			}
+		}
+	}
+}
+
 func (s *salvage) soundRows(t kv.Table, p *treePage) func(yield func(string, []byte) bool) {
 	return func(yield func(string, []byte) bool) {
-		for key, stored := range p.looseRows() {
-			if value := s.sound(t, key, stored); value != nil && !yield(string(key), value) {
+		for key, value := range s.judgedRows(t, p) {
+			if value != nil && !yield(string(key), value) {
 				return
 			}
 		}
@@ -318,8 +340,8 @@ func (s *salvage) soundRows(t kv.Table, p *treePage) func(yield func(string, []b
 }
 
 func (s *salvage) reportLosses(t kv.Table, p *treePage) {
-	for key, stored := range p.looseRows() {
-		if s.sound(t, key, stored) == nil {
+	for key, value := range s.judgedRows(t, p) {
+		if value == nil {
 			s.report(fmt.Sprintf("a row of table %s is lost; its key reads %.200q", t, key))
 		}
 	}
