@@ -68,3 +68,40 @@ func TestDrainDoesNotWaitForTheEndOfAChange(t *testing.T) {
 	stepOf(t, f, TellPlacement)
 	stepOf(t, f, Begin)
 }
+
+// An open transfer blocks the repair of its volume, so it must not wait for its stall timeout.
+func TestTransferToADeadServerMakesWayForTheRepair(t *testing.T) {
+	for name, c := range map[string]struct {
+		transfer    Transfer
+		target      Presence
+		lacks, ends bool
+	}{
+		"a repair, to a server that restarts":       {Transfer{Why: ForRepair}, Away, true, false},
+		"a repair, to a server that is gone":        {Transfer{Why: ForRepair}, Gone, true, true},
+		"a drain, to a server that restarts":        {Transfer{Why: ForDrain, From: "s1"}, Away, false, false},
+		"a drain, to a server that is gone":         {Transfer{Why: ForDrain, From: "s1"}, Gone, false, true},
+		"a drain whose old member has left already": {Transfer{Why: ForDrain, From: "s1"}, Away, true, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := factsOf("a1 a1d a1 a1", "001", "off")
+			if c.lacks {
+				dropMember(f)
+			}
+			c.transfer.To, c.transfer.Moved = "s2", f.Now
+			f.Memory.Transfer, f.Servers[0].Up, f.Servers[2].Up, f.Servers[2].Presence = c.transfer, true, false, c.target
+			if !c.ends {
+				if o := Decide(f); len(o.Steps) > 0 || o.TransferWaits == "" {
+					t.Fatalf("it does not wait: %+v", o)
+				}
+				return
+			}
+			f.Memory.NoteCopies(stepOf(t, f, Withdraw), nil, f.Now)
+			if stepOf(t, f, End).Failure == nil {
+				t.Error("the transfer counts as done")
+			}
+			if f.Memory.Transfer = (Transfer{}); stepOf(t, f, Begin).Server != "s3" {
+				t.Error("the same server is tried again")
+			}
+		})
+	}
+}

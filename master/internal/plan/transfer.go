@@ -155,6 +155,8 @@ func (d *decision) bring(t *Transfer) {
 		d.add(Step{Action: Withdraw, Server: t.To, starved: true})
 	case d.stalled(t) != nil:
 		withdraw(d.stalled(t))
+	case d.hasLostTarget(t):
+		withdraw(fmt.Errorf("%s is down", d.Server(t.To).Address))
 	case d.TransferWaits != "":
 	case d.lostEnd() && len(d.Members) == 1:
 		withdraw(node.ErrLostEnd)
@@ -167,6 +169,13 @@ func (d *decision) bring(t *Transfer) {
 	default:
 		d.command(wire.ChangeCopies{Add: string(t.To), Compare: !t.Made && NeverMember(&o.Info), Coded: o.Info.Code != 0})
 	}
+}
+
+// hasLostTarget reports whether a transfer should stop waiting for a server that is down. An open transfer blocks other repairs. So a move
+// does not wait while its volume lacks a member, as when the new member has died after the old member left.
+func (d *decision) hasLostTarget(t *Transfer) bool {
+	to := d.Server(t.To)
+	return !to.Up && (to.Presence == Gone || t.From != "" && d.Volume.Copies()-len(d.Members) > t.lacks)
 }
 
 // isNeedless reports whether the reason for a new member has passed, or whether another server is the better choice now.
