@@ -1,8 +1,11 @@
 package s3
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net/http"
 	"net/url"
 	"regexp"
 	"strings"
@@ -12,6 +15,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
+	"weed/s3/access"
 )
 
 // textsOf returns the texts of the elements with a name.
@@ -40,23 +44,75 @@ func TestListOfBucketsIsWholeUnlessPagesAreWanted(t *testing.T) {
 	g.as(reader, "GET", "/", "").want(200, "<Name>bkt</Name>") // after ten pages of the store that this user may not see
 }
 
-// manyBuckets is a store that lists 100,001 buckets.
-type manyBuckets struct{ storeOfBuckets }
+// manyBuckets is a store that lists so many buckets. Their names have the prefix that is asked for.
+type manyBuckets struct {
+	storeOfBuckets
+	count int
+}
 
 type storeOfBuckets = store.Buckets
 
-func (manyBuckets) Buckets(_ context.Context, opts store.ListOptions) (page []store.Record, _ error) {
+func (m manyBuckets) Buckets(_ context.Context, opts store.ListOptions) (page []store.Record, _ error) {
 	last, value := 0, objects.PlainBucket("ROOT", time.Now())
-	fmt.Sscanf(opts.After, "a%d", &last)
-	for i := last + 1; i <= min(last+opts.Limit, 100_001); i++ {
-		page = append(page, store.Record{Name: fmt.Sprintf("a%06d", i), Value: value})
+	fmt.Sscanf(opts.After, opts.Prefix+"a%d", &last)
+	for i := last + 1; i <= min(last+opts.Limit, m.count); i++ {
+		page = append(page, store.Record{Name: fmt.Sprintf("%sa%06d", opts.Prefix, i), Value: value})
 	}
 	return page, nil
 }
 
-func TestListOfTooManyBucketsNamesItsLimit(t *testing.T) {
+// narrowedKeys give each key the same policy.
+type narrowedKeys struct {
+	Keys
+	policy *access.Policy
+}
+
+func (k narrowedKeys) Of(accessKey string) *access.Identity {
+	return k.Keys.Of(accessKey).Temporary(k.policy)
+}
+
+func startWithBuckets(t *testing.T, count int, policy *access.Policy) *gateway {
 	rows, _ := memory.New(store.Options{}).Buckets()
-	g := startWith(t, Config{}, func(s *Server) { *s.buckets = *objects.New(manyBuckets{rows}, &blobs{}, time.Now) })
+	return startWith(t, Config{}, func(s *Server) {
+		if *s.buckets = *objects.New(manyBuckets{rows, count}, &blobs{}, time.Now); policy != nil {
+			s.keys = narrowedKeys{s.keys, policy}
+		}
+	})
+}
+
+func TestCostlyPoliciesHideNoBucketInSilence(t *testing.T) {
+	pattern := `"arn:aws:s3:::*` + strings.Repeat("a?", 12) + `b*"`
+	policy, err := access.ReadSessionPolicy([]byte(`{"Statement": {"Effect": "Allow", "Action": "s3:*", "NotResource": [` + strings.Repeat(pattern+",", 200) + pattern + `]}}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	g, all := startWithBuckets(t, 2000, policy), "/?prefix="+strings.Repeat("a", 50)
+	g.as(rootKey, "GET", all, "").want(403, "too much work")
+	g.as(rootKey, "GET", all+"&max-buckets=2", "").want(200, "a000002</Name>")
+}
+
+func TestUnreadListsOfBucketsShareOneBound(t *testing.T) {
+	g := startWithBuckets(t, 100_000, nil)
+	var unread *http.Response
+	for range 2 { // long names, so that no socket's buffer takes a whole response
+		unread = g.open(g.sign(rootKey, "GET", "/?prefix="+strings.Repeat("a", 50), ""), "")
+		defer unread.Body.Close()
+	}
+	g.as(rootKey, "GET", "/?max-buckets=5000", "").want(503, "SlowDown")
+	g.as(rootKey, "GET", "/?max-buckets=1000", "").want(200, "<Name>a001000<")
+	if text, err := io.ReadAll(unread.Body); err != nil || bytes.Count(text, []byte("<Bucket>")) != 100_000 || unread.Header.Get("Content-Type") != "application/xml" {
+		t.Fatalf("%d bytes with %v: %v", len(text), unread.Header, err)
+	}
+	// The server may close the body after the client has read its end.
+	for end := time.Now().Add(time.Minute); g.as(rootKey, "GET", "/?max-buckets=5000", "").status != 200; {
+		if time.Now().After(end) {
+			t.Fatal("a list that was read still counts")
+		}
+	}
+}
+
+func TestListOfTooManyBucketsNamesItsLimit(t *testing.T) {
+	g := startWithBuckets(t, 100_001, nil)
 	g.as(rootKey, "GET", "/", "").want(400, "more than 100000 buckets")
 	g.as(rootKey, "GET", "/?max-buckets=2", "").want(200, "<ContinuationToken>a000002<")
 }

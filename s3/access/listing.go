@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/security/auth"
 	"weed/s3/request"
 )
 
@@ -26,6 +27,13 @@ func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (sho
 	listing := needs[request.ListBuckets]
 	q := question{who: who, bucket: bucket, left: stepsPerQuestion}
 	var denied bool
+	var policy *Policy
+	defer func() {
+		// A bucket's costly policy hides only that bucket. Otherwise its owner could make the listings of all users fail.
+		if q.left < 0 && !shown && policy == nil {
+			who.batch.missesBuckets.Store(true)
+		}
+	}()
 	who.batch.lend(&q, func() {
 		shown = listing.answer(nil, &q).Allowed
 		denied = !shown && slices.ContainsFunc([]*Policy{who.policy, who.limit}, func(p *Policy) bool {
@@ -48,6 +56,14 @@ func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (sho
 		}
 	})
 	return shown
+}
+
+// CheckListed returns an error if Lists has hidden a bucket only because the policies of an identity from ForMany have used up their budget.
+func (i *Identity) CheckListed() error {
+	if i.batch == nil || !i.batch.missesBuckets.Load() {
+		return nil
+	}
+	return auth.ErrCostlyPolicies
 }
 
 // isShutOut reports whether the bucket's policy denies the listing of the bucket.

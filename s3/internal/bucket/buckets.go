@@ -3,74 +3,18 @@ package bucket
 import (
 	"errors"
 	"net/http"
-	"strconv"
 	"strings"
 
 	"weed/filer/objects"
 	"weed/internal/bucket/acl"
 	"weed/s3/access"
-	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
-	"weed/s3/internal/reply"
 	"weed/s3/internal/rights"
 	"weed/s3/internal/settings"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/xmlbody"
 )
-
-const (
-	// maxBuckets is the most entries on a page of buckets.
-	maxBuckets = 10_000
-	// maxUnpaged bounds the list for a client that asks for no pages. Such a client may take a first page for the whole list.
-	maxUnpaged = 100_000
-)
-
-// listBuckets lists the buckets that the client has a right in.
-func (h *Handlers) listBuckets(c *call.Request) error {
-	if c.Who.Name == access.Anonymous {
-		return s3err.AccessDenied
-	}
-	limit := maxUnpaged
-	if c.Params.Get("continuation-token") != "" {
-		limit = maxBuckets
-	}
-	if text := c.Params.Get("max-buckets"); text != "" {
-		var err error
-		if limit, err = strconv.Atoi(text); err != nil || limit < 1 || limit > maxBuckets {
-			return s3err.InvalidArgument.Because("Argument max-buckets must be an integer between 1 and %d.", maxBuckets).
-				With("ArgumentName", "max-buckets").With("ArgumentValue", text)
-		}
-	}
-	answer := xmlbody.Buckets{Owner: reply.Owner(c.Who.Account), Prefix: c.Params.Get("prefix")}
-	region := c.Params.Get("bucket-region")
-	c.Who = c.Who.ForMany()
-	for last := c.Params.Get("continuation-token"); ; { // the last name of the page before
-		page, err := h.Buckets.Buckets(c.Ctx, answer.Prefix, last, arg.MaxListed)
-		if err != nil {
-			return err
-		}
-		for i := range page {
-			b := settings.Bucket{Bucket: page[i]}
-			last = b.Name
-			if region != "" && region != b.Region() || !c.Rights.MaySee(&page[i]) {
-				continue
-			}
-			if len(answer.List) == maxUnpaged {
-				return s3err.InvalidRequest.Because("There are more than %d buckets, which is the limit of one response. Ask for pages with max-buckets, "+
-					"or run weed bucket list.", maxUnpaged)
-			}
-			if len(answer.List) == limit { // there is one more
-				answer.Next = answer.List[limit-1].Name
-				return c.Reply.XML(answer.AppendXML(nil))
-			}
-			answer.List = append(answer.List, xmlbody.Bucket{Name: b.Name, Created: b.Created, Region: b.Region()})
-		}
-		if len(page) < arg.MaxListed {
-			return c.Reply.XML(answer.AppendXML(nil))
-		}
-	}
-}
 
 func (h *Handlers) createBucket(c *call.Request) error {
 	if err := request.CheckBucketName(c.Bucket); err != nil {

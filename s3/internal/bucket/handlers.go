@@ -4,6 +4,7 @@ package bucket
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"weed/filer/objects"
@@ -23,6 +24,8 @@ type Handlers struct {
 	Create    func(ctx context.Context, name string, b objects.Bucket) (*objects.Bucket, error)
 	Ownership string        // of new buckets that ask for none
 	SlowAfter time.Duration // how long a client hears nothing of a slow rewind
+
+	listed atomic.Int64 // see maxListedAtOnce
 }
 
 // Operations returns the operations of this package.
