@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"weed/internal/wire"
 )
@@ -15,6 +16,9 @@ type Snapshot struct {
 	traces  traces
 	keys    memo[*Key]
 	entries memo[*Entry]
+
+	counted sync.Once
+	holders map[string]int // by the record of a policy
 }
 
 // Snapshot asks the masters once.
@@ -94,16 +98,20 @@ func (s *Snapshot) Entry(kind Kind, name string) *Entry {
 }
 
 // Holders counts the users and groups that have a policy. It opens no record.
-func (s *Snapshot) Holders(policy string) (n int) {
-	policy = Policy.record(policy)
-	for _, kind := range []Kind{User, Group} {
-		for _, k := range withPrefix(&s.now, kind.record("")) {
-			if slices.Contains(k.Actions, policy) {
-				n++
+func (s *Snapshot) Holders(policy string) int {
+	s.counted.Do(func() { // a listing asks for every policy
+		s.holders = map[string]int{}
+		for _, kind := range []Kind{User, Group} {
+			for _, k := range withPrefix(&s.now, kind.record("")) {
+				for i, held := range k.Actions {
+					if !slices.Contains(k.Actions[:i], held) {
+						s.holders[held]++
+					}
+				}
 			}
 		}
-	}
-	return n
+	})
+	return s.holders[Policy.record(policy)]
 }
 
 // IsMirrored reports whether an entry of this snapshot comes from another site.
