@@ -156,6 +156,8 @@ var refusalWords = []struct {
 	{RefusedLocked, strings.Contains, "protected by object lock"},
 	{RefusedMirrorFull, strings.Contains, "what the mirror has set aside has reached its limit"},
 	{RefusedFrozen, strings.HasPrefix, "this kind of metadata store keeps the format"},
+	{RefusedBadChunk, strings.HasPrefix, "a chunk of this file is missing or damaged"},
+	{RefusedResizing, strings.HasPrefix, "too many pictures are being resized"},
 }
 
 // SlowDownText begins the message of RefusedSlowDown.

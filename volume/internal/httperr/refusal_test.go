@@ -13,9 +13,6 @@ func TestRefusalsKeepTheirWords(t *testing.T) {
 		if row.Kind == stripe.ErrOtherColumn || row.Kind == stripe.ErrClosed { // older clients never ask for a fragment
 			continue
 		}
-		if row.Refusal == wire.RefusedBadChunk || row.Refusal == wire.RefusedResizing { // no older client acts on these
-			continue
-		}
 		row = Table.Explain(row.Kind)
 		if byWords := wire.RefusalOf("", row.Text); row.Refusal != "" && byWords != row.Refusal {
 			t.Errorf("older clients take %q for %q, not for %q", row.Text, byWords, row.Refusal)
