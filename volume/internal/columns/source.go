@@ -82,12 +82,12 @@ func (w *Worker) Open(ctx context.Context, name Name, key blob.Key, class iosche
 		return nil, err
 	}
 	b, err := v.OpenFragment(key)
-	switch {
+	switch column := v.Column(); { // a twin may have become an ordinary volume during the wait for its disk
 	case errors.Is(err, storage.ErrNotFound):
 		return nil, stripe.ErrGone
-	case err == nil && name.Epoch == 0: // an ordinary volume does not know its set, so only the job checks the pair
+	case err == nil && column.Set == 0: // an ordinary volume does not know its set, so only the job checks the pair
 	case err == nil:
-		err = stripe.CheckFragment(v.Column(), blob.FileID{Volume: name.ID, Key: key}, b.Pairs, int(b.DataSize()), b.Checksum)
+		err = stripe.CheckFragment(column, blob.FileID{Volume: name.ID, Key: key}, b.Pairs, int(b.DataSize()), b.Checksum)
 	case !errors.Is(err, storage.ErrCorrupt):
 		return nil, err
 	}

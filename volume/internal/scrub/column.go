@@ -11,11 +11,12 @@ import (
 
 // checkFragments returns upkeep.ScrubOptions.Check for a volume.
 func checkFragments(v *replica.Volume) func(*storage.Needle, int64) error {
-	if v.ColumnState() == nil {
+	column := v.Column() // only once, because a twin may become an ordinary volume during the pass
+	if column.Set == 0 {
 		return nil
 	}
 	return func(n *storage.Needle, length int64) error {
-		return stripe.CheckFragment(v.Column(), blob.FileID{Volume: v.ID(), Key: n.Key}, n.Pairs, int(length), n.Checksum)
+		return stripe.CheckFragment(column, blob.FileID{Volume: v.ID(), Key: n.Key}, n.Pairs, int(length), n.Checksum)
 	}
 }
 
