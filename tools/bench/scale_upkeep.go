@@ -15,7 +15,7 @@ const upkeepCheck = "`weed check`: CPU of the server in s / MB read"
 func (b isolatedBench) scaleUpkeep() error {
 	return b.atSizes("1,10", func(d *plainDisk, count int) error {
 		s, err := b.newLargeStore(d, count)
-		for _, job := range []func() error{s.settle, s.check, s.backups, s.catchUp} {
+		for _, job := range []func() error{s.settle, s.check, s.checkUnderWrites, s.backups, s.catchUp} {
 			if err == nil {
 				err = job()
 			}
@@ -46,6 +46,28 @@ func (s *largeStore) settle() error {
 func (s *largeStore) check() error {
 	check, err := s.disk.effortOf(s.process, 1, s.tool("check"))
 	s.record(upkeepCheck, check.cpuSeconds, check.readKiB*1024/1e6)
+	return err
+}
+
+func (s *largeStore) checkUnderWrites() error {
+	c, body := newS3Client(s.gateway, 1), randomBodies(1, 8<<10)[0] // too large for the metadata, so each PUT adds a blob
+	defer c.http.CloseIdleConnections()
+	puts := 0
+	check, err := s.disk.effortOf(s.process, 1, func() error {
+		checked := make(chan error)
+		go func() { checked <- s.tool("check")() }()
+		for due := time.Tick(20 * time.Millisecond); ; puts++ {
+			select {
+			case err := <-checked:
+				return err
+			case <-due:
+			}
+			if err := c.do(http.MethodPut, "/"+manyKey(s.random.IntN(s.count))+"-beside", body, skip); err != nil {
+				return errors.Join(err, <-checked)
+			}
+		}
+	})
+	s.record("the check beside PUTs of 8 KiB: CPU of the server for both in s / PUTs", check.cpuSeconds, float64(puts))
 	return err
 }
 
