@@ -158,6 +158,27 @@ func TestCheckJudgesStripes(t *testing.T) {
 	s.refused(&machine{Process: older}, "its format is 7")
 }
 
+// The volumes look sound after this loss, so only the result of the check can warn the backup.
+func TestBackupKeepsOlderPointsWhileFilesAreLost(t *testing.T) {
+	t.Parallel()
+	s, to := startCheckedStore(t), filepath.Join(t.TempDir(), "backup")
+	backUp := func(wantCode, wantPoints int) {
+		t.Helper()
+		code := testcluster.Start(t, "backup", "-all", "-server="+s.m.at.Addr, "-secretFile="+s.secret, "-to="+to, "-keep=1").Wait()
+		if points, _ := filepath.Glob(filepath.Join(to, "points", "*.point-*")); code != wantCode || len(points) != wantPoints {
+			t.Fatalf("exit code %d, want %d; the points are %q, want %d", code, wantCode, points, wantPoints)
+		}
+	}
+	s.await(http.MethodPut, "/lost", strings.Repeat("x", 20_000))
+	backUp(0, 1)
+	s.remove(s.rows()["lost"][0])
+	s.awaitFailure("check", "LOST", "/bkt/lost")
+	backUp(1, 2)
+	s.await(http.MethodDelete, "/lost", "")
+	s.awaitShell(s.m, "fs.verify", "Clean")
+	backUp(0, 1)
+}
+
 func TestLostStripesAreNeverHealth(t *testing.T) {
 	t.Parallel()
 	s := startCheckedStore(t)
