@@ -9,7 +9,6 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/security/auth"
 	"weed/internal/wire"
 )
 
@@ -88,25 +87,5 @@ func TestRecursiveDeleteNeedsTheRightForEachObject(t *testing.T) {
 	x.want(403, "DELETE", "/buckets/b/dir/?recursive=true", "", key("reader")...)
 	if _, err := b.Head(t.Context(), "b", "dir/protected"); err != nil {
 		t.Error(err)
-	}
-}
-
-type costlyKeys struct{ testKeys }
-
-func (costlyKeys) May(string, *objects.Bucket, string, string) (bool, error) {
-	return false, auth.ErrCostlyPolicies
-}
-
-func TestIncompleteListOfBucketsIsRefusedWithoutTheirNames(t *testing.T) {
-	x := startWith(t, fakecluster.New(t, 1), newStore(t), func(d *Deps) { d.Keys = costlyKeys{} })
-	b, err := x.filer.Buckets()
-	if err == nil {
-		_, err = b.Create(t.Context(), "hidden", objects.Bucket{})
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r := x.want(403, "GET", "/buckets/", "", key("reader")...); strings.Contains(r.body, "hidden") || !strings.Contains(r.body, "too much work") {
-		t.Error(r.body)
 	}
 }

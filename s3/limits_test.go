@@ -80,15 +80,18 @@ func startWithBuckets(t *testing.T, count int, policy *access.Policy) *gateway {
 	})
 }
 
-func TestCostlyPoliciesHideNoBucketInSilence(t *testing.T) {
+func TestCostlyPoliciesRevealNoHiddenBucket(t *testing.T) {
 	pattern := `"arn:aws:s3:::*` + strings.Repeat("a?", 12) + `b*"`
-	policy, err := access.ReadSessionPolicy([]byte(`{"Statement": {"Effect": "Allow", "Action": "s3:*", "NotResource": [` + strings.Repeat(pattern+",", 200) + pattern + `]}}`))
+	policy, err := access.ReadSessionPolicy([]byte(`{"Statement": {"Effect": "Allow", "Action": "s3:*", "Resource": [` + strings.Repeat(pattern+",", 200) + pattern + `]}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	g, all := startWithBuckets(t, 2000, policy), "/?prefix="+strings.Repeat("a", 50)
-	g.as(rootKey, "GET", all, "").want(403, "too much work")
-	g.as(rootKey, "GET", all+"&max-buckets=2", "").want(200, "a000002</Name>")
+	list := func(buckets int) string {
+		return startWithBuckets(t, buckets, policy).as(rootKey, "GET", "/?prefix="+strings.Repeat("a", 50), "").want(200, "").body
+	}
+	if hidden, none := list(2000), list(0); hidden != none {
+		t.Errorf("hidden buckets change the response from %s to %s", none, hidden)
+	}
 }
 
 func TestUnreadListsOfBucketsShareOneBound(t *testing.T) {

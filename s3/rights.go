@@ -35,7 +35,7 @@ func (r Rights) ForRequest(accessKey string) func(in *objects.Bucket, operation,
 		case "ExportBucket":
 			return who.Administers(in.Name) && !who.IsKeptFromReading(in.Name), nil
 		case string(request.ListBuckets):
-			return settings.IsListed(in, who, nil), who.CheckListed()
+			return settings.IsListed(in, who, nil), nil
 		case "GetObjectVersion":
 			op, target = request.GetObject, access.History
 		case "GetObjectVersionTagging":

@@ -3,7 +3,6 @@ package access
 import (
 	"strings"
 	"sync"
-	"sync/atomic"
 )
 
 // A budget is the work that a decision may still take. A step is about one comparison of two bytes.
@@ -36,8 +35,6 @@ type batch struct {
 	mu    sync.Mutex // is held during a decision
 	left  budget
 	holds map[*condition]bool
-
-	missesBuckets atomic.Bool // see Identity.CheckListed
 }
 
 // ForMany returns the identity for one request that asks about many keys or buckets. Its questions share one budget, and each

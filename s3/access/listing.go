@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"weed/internal/security/auth"
 	"weed/s3/request"
 )
 
@@ -18,6 +17,7 @@ var uses = []request.Operation{request.ListObjectsV2, request.GetObject, request
 // and is not denied that action. What the bucket's policy gives to everybody does not count, or each user would see all public buckets.
 //
 // A bucket whose policy denies all use is shown only to its administrators, who can change that policy.
+// A bucket whose decision uses up the budget is left out. An error would reveal that a bucket with the requested prefix exists.
 //
 // readPolicy returns the bucket's policy, and false if it can't be read. It is called only if the rights of who do not decide.
 func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (shown bool) {
@@ -27,13 +27,6 @@ func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (sho
 	listing := needs[request.ListBuckets]
 	q := question{who: who, bucket: bucket, left: stepsPerQuestion}
 	var denied bool
-	var policy *Policy
-	defer func() {
-		// A bucket's costly policy hides only that bucket. Otherwise its owner could make the listings of all users fail.
-		if q.left < 0 && !shown && policy == nil {
-			who.batch.missesBuckets.Store(true)
-		}
-	}()
 	who.batch.lend(&q, func() {
 		shown = listing.answer(nil, &q).Allowed
 		denied = !shown && slices.ContainsFunc([]*Policy{who.policy, who.limit}, func(p *Policy) bool {
@@ -56,14 +49,6 @@ func Lists(who *Identity, bucket string, readPolicy func() (*Policy, bool)) (sho
 		}
 	})
 	return shown
-}
-
-// CheckListed returns an error if Lists has hidden a bucket only because the policies of an identity from ForMany have used up their budget.
-func (i *Identity) CheckListed() error {
-	if i.batch == nil || !i.batch.missesBuckets.Load() {
-		return nil
-	}
-	return auth.ErrCostlyPolicies
 }
 
 // isShutOut reports whether the bucket's policy denies the listing of the bucket.

@@ -65,12 +65,3 @@ func TestListsTheBucketsThatAUserMayUse(t *testing.T) {
 		}
 	}
 }
-
-func TestCostlyPolicyOfABucketFailsNoListing(t *testing.T) {
-	costly := policy(t, `{"Effect": "Allow", `+anyone+`"Action": "s3:*", "Resource": `+repeated(`"arn:aws:s3:::photos/*`+strings.Repeat("a?", 250)+`b*"`, 30)+`}`)
-	who := userNamed("al").ForMany()
-	who.batch.left = 0 // after many such buckets
-	if Lists(who, "photos", func() (*Policy, bool) { return costly, true }) || who.batch.left > 0 || who.CheckListed() != nil {
-		t.Errorf("%d steps are left: %v", who.batch.left, who.CheckListed())
-	}
-}

@@ -3,13 +3,11 @@ package httpapi
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/filer/store"
-	"weed/internal/security/auth"
 )
 
 // walk is the walker for a directory in a bucket. As in S3, a subdirectory sorts by its name with a trailing slash. The cursor of the next page
@@ -158,9 +156,6 @@ func (c *bucketCall) visible(ctx context.Context, l tree.PageQuery) (list []obje
 				continue
 			}
 			err := c.who.may(b, opListBuckets, "")
-			if errors.Is(err, auth.ErrCostlyPolicies) { // err names a bucket that the client may not see
-				return nil, fmt.Errorf("%w: %w", errDenied, auth.ErrCostlyPolicies)
-			}
 			if errors.Is(err, errDenied) {
 				continue
 			}

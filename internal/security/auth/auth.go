@@ -36,10 +36,6 @@ func (r Right) String() string {
 // ErrLogin says that credentials are wrong. It does not say which part.
 var ErrLogin = errors.New("there is no such access key, or the secret key is wrong")
 
-// ErrCostlyPolicies says that a list of buckets would be incomplete.
-var ErrCostlyPolicies = errors.New("the policies of this user take too much work to evaluate for so many buckets: use fewer wildcards in them, " +
-	"or list only the buckets with a prefix")
-
 // A User has rights.
 type User interface {
 	// Who returns the name for logs.

@@ -75,15 +75,15 @@ func (h *Handlers) visibleBuckets(c *call.Request, limit int, reserve func() boo
 					"or run weed bucket list.", maxUnpaged)
 			case len(answer.List) == limit: // there is one more
 				answer.Next = answer.List[limit-1].Name
-				return answer, c.Who.CheckListed()
+				return answer, nil
 			case len(answer.List) >= arg.MaxListed && !reserve():
 				return nil, s3err.SlowDown.For("too many long lists of buckets are in flight: try again, or ask for pages with max-buckets=%d", arg.MaxListed)
 			default:
 				answer.List = append(answer.List, xmlbody.Bucket{Name: b.Name, Created: b.Created, Region: b.Region()})
 			}
 		}
-		if err := c.Who.CheckListed(); err != nil || len(page) < arg.MaxListed {
-			return answer, err
+		if len(page) < arg.MaxListed {
+			return answer, nil
 		}
 	}
 }

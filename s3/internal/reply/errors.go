@@ -15,7 +15,6 @@ import (
 	"weed/internal/http/httprange"
 	"weed/internal/meta/fence"
 	"weed/internal/meta/format"
-	"weed/internal/security/auth"
 	"weed/s3/s3err"
 )
 
@@ -71,7 +70,6 @@ var kinds = []struct {
 	{objects.ErrPart, s3err.InvalidPart, ""},
 	{objects.ErrPartOrder, s3err.InvalidPartOrder, ""},
 	{objects.ErrTooLarge, s3err.MetadataTooLarge, ""},
-	{auth.ErrCostlyPolicies, s3err.AccessDenied, auth.ErrCostlyPolicies.Error()},
 	{objects.ErrBusy, s3err.SlowDown, "too many transfers are in flight: try again in a moment"},
 	{objects.ErrGone, s3err.InternalError, "a part of the object is missing: the server's log names it"},
 	{httprange.ErrUnsatisfiable, s3err.InvalidRange, ""},
