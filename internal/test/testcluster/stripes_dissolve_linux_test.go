@@ -20,7 +20,7 @@ func (s *stripedStore) awaitScheme(scheme string, coded int) {
 	testcluster.WaitFor(s.t, "all has the scheme "+scheme, func() error {
 		status, err := s.client.Erasure(s.t.Context(), 0)
 		volumes := slices.DeleteFunc(slices.Clone(status.Volumes), func(v client.ErasureVolume) bool { return v.Scheme != scheme || len(v.Shards) == 0 })
-		if len(volumes) < coded || slices.ContainsFunc(status.Sets, func(set client.ErasureSet) bool { return set.Scheme != scheme }) {
+		if err != nil || len(volumes) < coded || slices.ContainsFunc(status.Sets, func(set client.ErasureSet) bool { return set.Scheme != scheme }) {
 			return errors.Join(err, fmt.Errorf("%+v", status))
 		}
 		return nil
