@@ -82,7 +82,7 @@ func startWithBuckets(t *testing.T, count int, policy *access.Policy) *gateway {
 
 func TestCostlyPoliciesRevealNoHiddenBucket(t *testing.T) {
 	pattern := `"arn:aws:s3:::*` + strings.Repeat("a?", 12) + `b*"`
-	policy, err := access.ReadSessionPolicy([]byte(`{"Statement": {"Effect": "Allow", "Action": "s3:*", "Resource": [` + strings.Repeat(pattern+",", 200) + pattern + `]}}`))
+	policy, err := access.ReadSessionPolicy([]byte(`{"Statement": {"Effect": "Allow", "Action": "s3:*", "Resource": [` + strings.Repeat(pattern+",", 200) + `"arn:aws:s3:::bkt"]}}`))
 	if err != nil {
 		t.Fatal(err)
 	}
