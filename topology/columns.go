@@ -123,6 +123,16 @@ func (t *Tree) Columns(first blob.VolumeID) (all []Column) {
 	return all
 }
 
+// ColumnHolders returns the names of the servers that report a column with an id.
+func (t *Tree) ColumnHolders(id blob.VolumeID) (names []string) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, c := range t.columns[id] {
+		names = append(names, c.node.at.Name)
+	}
+	return names
+}
+
 // WalkColumns calls f for each reported column, in any order. f must not use the tree, and must not keep the report.
 func (t *Tree) WalkColumns(f func(*wire.VolumeInfo)) {
 	t.mu.RLock()

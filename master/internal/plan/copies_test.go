@@ -105,3 +105,14 @@ func TestTransferToADeadServerMakesWayForTheRepair(t *testing.T) {
 		})
 	}
 }
+
+func TestRepairAvoidsTheServerOfTheFormerColumn(t *testing.T) {
+	for former, want := range map[string]state.ServerID{"s2": "s3", "s3": "s2"} {
+		f := factsOf("a1 a1g a1 a1", "001", "off")
+		dropMember(f)
+		f.Formers = []string{former}
+		if got := stepOf(t, f, Begin).Server; got != want {
+			t.Errorf("with the column on %s, the copy goes to %s", former, got)
+		}
+	}
+}

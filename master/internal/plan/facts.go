@@ -50,6 +50,7 @@ type Facts struct {
 	Members []Member         // the primary first
 	Shards  []Shard          // on servers that are up
 	Orphans []topology.Stray // on servers that have reported
+	Formers []string         // the servers that still have a column with its id, while its set dissolves
 	// Older says that its last copy is older than an earlier copy. Deserted says that no member has a copy, or is expected back with one.
 	Older, Deserted bool
 	LackingSince    time.Time // if it has too few members

@@ -90,6 +90,10 @@ func (f *Facts) candidates(w wish) []*Server {
 		if o := f.OrphanOn(s.Name); o != nil && !f.mayFill(o) {
 			return true
 		}
+		// Such a server refuses a copy, and its column is deleted only after the volume has all its copies.
+		if slices.Contains(f.Formers, string(s.Name)) && !f.rehearsal {
+			return true
+		}
 		return s != w.named && (w.named != nil || coded && !s.Codes || f.hasFailedOn(s.Name) && !f.rehearsal)
 	})
 	slices.SortStableFunc(all, func(a, b *Server) int { return cmp.Compare(b.FreeSlots, a.FreeSlots) })

@@ -97,6 +97,7 @@ func (c *Controller) gather(servers *plan.Cluster, id blob.VolumeID) *plan.Facts
 	t.Records.Sync(id)
 	c.gatherPieces(f)
 	f.Orphans = slices.DeleteFunc(t.Tree.Strays(id), func(o topology.Stray) bool { return f.Server(state.ServerID(o.At.Name)).Presence < plan.Unknown })
+	f.Formers = t.Tree.ColumnHolders(id)
 	f.LackingSince, _ = t.Records.LackingSince(id)
 	if v, known := t.Machine.Volume(id); v != f.Volume {
 		return c.gather(servers, id)
