@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
@@ -59,5 +60,19 @@ func TestUnreportedCopyOutlastsTheMove(t *testing.T) {
 	}
 	if _, err := follow(); err != nil { // the error is reported once
 		t.Error(err)
+	}
+}
+
+func TestFactsOfAVolumeNameTheServerOfItsFormerColumn(t *testing.T) {
+	f := termtest.New(t)
+	f.Volumes(2, f.Join("127.0.0.1:1"))
+	holder := string(f.Join("127.0.0.1:2"))
+	column := wire.VolumeInfo{ID: 2, Version: 3, Column: wire.Column{Set: 7, Epoch: 1, First: 1, Data: 2, Parity: 1, Phase: wire.ColumnFormer}}
+	if _, err := f.Tree.Heartbeat(f.Now(), &wire.Heartbeat{URL: holder, Max: 9, Full: true, Sequence: 1, Volumes: []wire.VolumeInfo{column}}); err != nil {
+		t.Fatal(err)
+	}
+	c := New(f.Term, recovery.New(f.Term, nil, f.Machine.View()), groups.New(f.Term), func() bool { return false })
+	if first, second := c.inspect(c.look(), 1).Formers, c.inspect(c.look(), 2).Formers; first != nil || !slices.Equal(second, []string{holder}) {
+		t.Errorf("the volumes have former columns on %q and %q", first, second)
 	}
 }
