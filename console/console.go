@@ -45,6 +45,8 @@ type Config struct {
 	PasswordFile string         // is created when somebody first wants to log in
 	Version      string
 	Logger       *slog.Logger // nil: discard
+	// NoBackupTarget says that the master has no -backup.to, so the console offers no backup.
+	NoBackupTarget bool
 }
 
 // Console serves the pages.

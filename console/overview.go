@@ -94,7 +94,7 @@ func (v *clusterVisit) showOverview() error {
 	if rows != nil {
 		v.tabulate("transfer", rows, "Volume", "Progress")
 	}
-	if v.Admin {
+	if v.Admin && !v.cfg.NoBackupTarget {
 		v.Tools = []button{{Text: actions["backup"].title, Name: "backup", Target: link("actions")}}
 	}
 	v.offer("vacuum")

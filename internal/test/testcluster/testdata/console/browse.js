@@ -90,10 +90,6 @@ async function browse(page) {
   await page.getByText(/is down|Degraded:/).first().waitFor({state: 'detached'});
   await see('the metadata of files and objects has only one');
 
-  await press('Back up now');
-  await see('start all masters with -backup.to');
-  await look('backup');
-
   await follow('Servers');
   await see('S3 gateway');
   await look('servers');
