@@ -126,6 +126,11 @@ func (c *Client) GiveUpServer(ctx context.Context, server string) (answer GivenU
 	return answer, nil
 }
 
+// ForgetServer has the masters forget a filer or a gateway that has stopped. Errors: ErrNotFound, ErrUnavailable, and a *StatusError if it runs.
+func (c *Client) ForgetServer(ctx context.Context, server string) error {
+	return c.tellMaster(ctx, "/server/forget?"+url.Values{"server": {server}}.Encode(), &struct{}{})
+}
+
 // Move is a copy that would better be on another server.
 type Move struct {
 	VolumeID uint32 `json:"volumeId"`

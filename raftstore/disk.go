@@ -137,7 +137,7 @@ func openBolt(path string, readOnly bool) (reservedBolt, error) {
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		err = ErrInUse
 	}
-	return bolt, err
+	return bolt, vfs.ExplainMapping(err)
 }
 
 func (d *disk) close() error { return d.stable.Close() }

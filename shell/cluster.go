@@ -23,7 +23,7 @@ var clusterCommands = []Spec{
 	{
 		Name: "cluster.remove", Args: "master", Short: "Remove a master from the cluster.",
 		Long: "Stop it afterwards, and remove it from the -peers of the other masters. A master that starts with\n" +
-			"-peers joins that cluster again.",
+			"-peers joins that cluster again. The stopped filers and gateways of its host are forgotten. No data is touched.",
 		Example: "cluster.remove 127.0.0.1:9335", Complete: completeMasters,
 		New: func() Command { return new(clusterRemove) },
 	},

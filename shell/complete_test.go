@@ -38,7 +38,7 @@ func TestComplete(t *testing.T) {
 		{"volume.grow |", "volume.grow ", "", ""},
 		{"collection.delete p|", "collection.delete ", "pictures", ""},
 		{"cluster.remove 127.0.0.1:1|", "cluster.remove ", "127.0.0.1:1", ""},
-		{"help server|", "help ", "server.drain server.giveup server.list", ""},
+		{"help server|", "help ", "server.drain server.forget server.giveup server.list", ""},
 	} {
 		left, right, _ := strings.Cut(c.line, "|")
 		head, candidates, tail := b.Complete(bg, left+right, len([]rune(left)))

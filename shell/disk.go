@@ -19,7 +19,7 @@ var diskCommands = []Spec{
 		Name: "disk.list", Short: "List the directories of all servers with their space and state.",
 		Long: "The states are ok, slow, full, read-only, failed and missing. A disk in one of the last three states takes nothing new, and\n" +
 			"the masters rebuild its copies elsewhere after -repairDelay. It is used again by itself when it works. UNVERIFIED is the\n" +
-			"longest time for which the scrub has not read a volume on the disk.",
+			"longest time for which the scrub has not read a volume on the disk. DRIVE is the device with its serial number, as it was last seen.",
 		Example: "disk.list",
 		New:     func() Command { return new(diskList) },
 	},
@@ -77,9 +77,9 @@ func (c *diskList) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.print(e, list, func(w io.Writer) {
-		t := newTable("SERVER", "DIRECTORY", ">VOLUMES", ">SHARDS", ">SIZE", ">FREE", "UNVERIFIED", "STATE")
+		t := newTable("SERVER", "DIRECTORY", ">VOLUMES", ">SHARDS", ">SIZE", ">FREE", "UNVERIFIED", "STATE", "DRIVE")
 		for _, d := range list.Disks {
-			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", problems.Unverified(d.Scrub), stateOfDisk(&d)}
+			row := []any{d.Server, d.Dir, d.Volumes, d.Shards, "", "", problems.Unverified(d.Scrub), stateOfDisk(&d), d.Drives}
 			if d.Role != "" {
 				row[2], row[3] = "", ""
 			}
@@ -99,8 +99,10 @@ func (c *diskList) Run(ctx context.Context, e *Env) error {
 
 func stateOfDisk(d *wire.ServerDisk) string {
 	words := []string{d.Condition()}
-	if d.Use == wire.DiskDraining {
-		words = append(words, d.Use)
+	if d.Draining && d.Use == "" && d.Volumes+d.Shards == 0 && !d.IsBroken() {
+		words[0] = wire.DiskDrained
+	} else if d.Draining && d.Use == "" || d.Use == wire.DiskDraining {
+		words = append(words, wire.DiskDraining)
 	}
 	switch {
 	case d.MetadataOnly && d.HoldsState:

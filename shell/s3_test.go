@@ -154,6 +154,7 @@ func TestS3(t *testing.T) {
 	run("s3.bucket.list -json", `[{"name":"photos","createdSecond":1767323045},{"name":"a b","createdSecond":1767323045}]`)
 	run("s3.bucket.list -json -sizes", `{"name":"a b","createdSecond":1767323045,"objects":2,"sizeBytes":2048}]`)
 	run("s3.bucket.list -sizes", "2  2.0 KiB       unknown       unknown")
+	run("s3.bucket.list -sizes", "4  4.0 KiB       unknown       unknown") // the total
 	if !cluster.reused.Load() {
 		t.Error("each request for a size has had a connection of its own")
 	}

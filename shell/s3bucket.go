@@ -96,6 +96,23 @@ func addUsages(ctx context.Context, link *gatewayLink, buckets []s3Bucket) error
 	return group.Wait()
 }
 
+// totalOf sums up what the table shows.
+func totalOf(buckets []s3Bucket) *s3Usage {
+	sum := &s3Usage{Unlisted: &wire.Unlisted{}}
+	for _, b := range buckets {
+		if sum.Objects, sum.SizeBytes = sum.Objects+b.Objects, sum.SizeBytes+b.SizeBytes; b.Unlisted == nil {
+			sum.Unlisted = nil
+		} else if sum.Unlisted != nil {
+			sum.OldVersionBytes, sum.UploadBytes = sum.OldVersionBytes+b.OldVersionBytes, sum.UploadBytes+b.UploadBytes
+		}
+	}
+	return sum
+}
+
+func (u *s3Usage) cells() []any {
+	return append([]any{u.Objects, size(uint64(u.SizeBytes))}, unlistedCells(u.Unlisted)...)
+}
+
 // unlistedCells returns the cells for the old versions and the open uploads.
 func unlistedCells(u *wire.Unlisted) []any {
 	if u == nil {
@@ -153,9 +170,12 @@ func (c *s3BucketList) Run(ctx context.Context, e *Env) error {
 		for _, b := range buckets {
 			cells := []any{b.Name, time.Unix(b.CreatedSecond, 0).UTC().Format(time.DateTime)}
 			if c.sizes {
-				cells = append(append(cells, b.Objects, size(uint64(b.SizeBytes))), unlistedCells(b.Unlisted)...)
+				cells = append(cells, b.cells()...)
 			}
 			t.add(cells...)
+		}
+		if c.sizes && len(buckets) > 0 {
+			t.add(append([]any{"Total", ""}, totalOf(buckets).cells()...)...) // the name of a bucket has no capital letter
 		}
 		t.write(w)
 	})

@@ -29,6 +29,30 @@ var serverCommands = []Spec{
 		Example: "server.giveup 127.0.0.1:8083", Complete: completeServers,
 		New: func() Command { return new(serverGiveUp) },
 	},
+	{
+		Name: "server.forget", Args: "server", Short: "Forget a gateway or a filer that you have stopped permanently.",
+		Long: "A store that had an S3 gateway and has none is not well until you run this command. No data is touched, and a server\n" +
+			"that starts again is listed again.",
+		Example: "server.forget 127.0.0.1:8333",
+		New:     func() Command { return new(serverForget) },
+	},
+}
+
+type serverForget struct {
+	output
+	server string
+}
+
+func (c *serverForget) Check(args []string) (err error) {
+	c.server, err = oneArg(args, "the host:port of a gateway or a filer is")
+	return err
+}
+
+func (c *serverForget) Run(ctx context.Context, e *Env) error {
+	if err := e.Client.ForgetServer(ctx, c.server); err != nil {
+		return explain(err)
+	}
+	return c.print(e, map[string]string{"forgotten": c.server}, func(w io.Writer) { fmt.Fprintf(w, "%s is forgotten.\n", c.server) })
 }
 
 type serverGiveUp struct {

@@ -12,6 +12,7 @@ import (
 
 	"weed/client"
 	"weed/internal/cluster/problems"
+	"weed/internal/text/amount"
 	"weed/internal/text/termtext"
 	"weed/internal/wire"
 )
@@ -32,7 +33,7 @@ type status struct {
 }
 
 func (c *status) Flags(f *Flags) {
-	f.Switch(&c.details, "details", "Show all problems, with their reasons and their effects.")
+	f.Switch(&c.details, "details", "Show all problems, with their reasons and their effects, and what takes the space.")
 	c.output.Flags(f)
 }
 
@@ -131,6 +132,11 @@ func (c *status) Run(ctx context.Context, e *Env) error {
 	r := statusReport{Leader: s.masters.Leader, problemWriter: problemWriter{e.advice, c.details}}
 	if o := s.overview; o != nil {
 		r.Gateways, r.Space, r.Hardware, r.Backup = o.Running(wire.RoleGateway), new(problems.SpaceOf(o)), problems.Machines(&s.masters, o), &o.Backup
+		for i := range r.Space.Parts {
+			if p := &r.Space.Parts[i]; p.Command != "" {
+				p.Command = e.advice.Command(p.Command)
+			}
+		}
 		r.Work, r.Mirrors = problems.WorkLines(o), s.mirrors(ctx, e)
 		r.Partial = o.Survival != nil && o.Survival.Partial
 		r.addMargins(ctx, e, &s)
@@ -196,7 +202,9 @@ func (r *statusReport) write(w io.Writer) {
 	}
 	writeFact(w, "May fail", margins...)
 	writeFact(w, "Note", r.Notes...)
-	writeFact(w, "Space", r.Space.String())
+	if writeFact(w, "Space", r.Space.String()); r.details {
+		r.writeParts(w)
+	}
 	if len(r.Work) == 0 {
 		writeFact(w, "Work", "None in the background.")
 	}
@@ -209,6 +217,21 @@ func (r *statusReport) write(w io.Writer) {
 	writeFact(w, "Mirrors", mirrorLines(r.Mirrors)...)
 	fmt.Fprintln(w)
 	writeMachines(w, r.Hardware)
+}
+
+// writeParts gives each sentence a line.
+func (r *statusReport) writeParts(w io.Writer) {
+	for _, p := range r.Space.Parts {
+		lines := strings.SplitAfter(p.Returns, ". ")
+		if p.Command != "" {
+			lines = append(lines, "Sooner: "+p.Command)
+		}
+		title, bytes := p.Title, amount.Bytes(p.Bytes)
+		for _, line := range lines {
+			fmt.Fprintln(w, strings.TrimRight(fmt.Sprintf("  %-15s %10s  %s", title, bytes, line), " "))
+			title, bytes = "", ""
+		}
+	}
 }
 
 // writeWrapped writes a text, if there is one, in lines that fit on a screen.

@@ -33,7 +33,7 @@ func TestLongColdReadsTakeTurns(t *testing.T) {
 		var returned atomic.Int32
 		for range 3 * maxCold {
 			loads.Go(func() {
-				(&dataFile{f, w, new(badPages)}).Load(0, longBytes)
+				(&dataFile{File: f, watch: w, bad: new(badPages)}).Load(0, longBytes)
 				returned.Add(1)
 			})
 		}
@@ -47,13 +47,13 @@ func TestLongColdReadsTakeTurns(t *testing.T) {
 		f.arrives <- struct{}{}
 		want("after one range", maxCold+1, 1)
 
-		(&dataFile{f, w, new(badPages)}).Load(0, longBytes-1)
-		(&dataFile{&slowFile{cached: true}, w, new(badPages)}).Load(0, turnBytes)
+		(&dataFile{File: f, watch: w, bad: new(badPages)}).Load(0, longBytes-1)
+		(&dataFile{File: &slowFile{cached: true}, watch: w, bad: new(badPages)}).Load(0, turnBytes)
 		want("after a short range and a cached range, which do not wait", maxCold+2, 1)
 
 		for range 6 { // advice that returns is no sign of life
 			time.Sleep(time.Second)
-			(&dataFile{&slowFile{}, w, new(badPages)}).Load(0, 1)
+			(&dataFile{File: &slowFile{}, watch: w, bad: new(badPages)}).Load(0, 1)
 		}
 		wantState(t, w, Failed)
 		want("when the disk hangs", maxCold+2, 2*maxCold)
@@ -71,7 +71,7 @@ func TestFlashKeepsTheKernelsReadAhead(t *testing.T) {
 				loaded := make(chan struct{})
 				go func() {
 					defer close(loaded)
-					(&dataFile{f, w, new(badPages)}).Load(0, 1<<20)
+					(&dataFile{File: f, watch: w, bad: new(badPages)}).Load(0, 1<<20)
 				}()
 				synctest.Wait()
 				time.Sleep(takes)

@@ -25,6 +25,9 @@ import (
 // An FS can be fenced, permanently. Then it changes no name and no small file any more. It fences itself when it abandons a change. So
 // the directory is left as a crash would leave it, and may be opened again through a new FS once this FS is Quiet.
 type FS struct {
+	// Mount is where the directory is stored, if the owner has set it before the first call.
+	Mount Mount
+
 	inner vfs.FS
 	watch *Watch
 	// inPlace fails if the path no longer leads to the directory. It is called before each change of a name.
@@ -32,6 +35,7 @@ type FS struct {
 
 	fence    atomic.Pointer[error]
 	changing atomic.Int32
+	removals removals
 
 	usageMu sync.Mutex
 	usage   vfs.Usage     // the latest result
@@ -122,7 +126,7 @@ func (f *FS) OpenFile(name string, flag int, perm fs.FileMode) (file vfs.File, e
 	if strings.HasPrefix(path.Base(name), ".") || path.Ext(name) == ".tmp" {
 		return smallFile{file, f}, nil
 	}
-	data := dataFile{file, f.watch, f.watch.sectors.of(name, flag&os.O_TRUNC != 0)}
+	data := dataFile{file, f.watch, f.watch.sectors.of(name, flag&os.O_TRUNC != 0), &f.removals.ownBytes}
 	if data.bad.wary.Load() {
 		vfs.StopReadAhead(file)
 	}
@@ -152,7 +156,9 @@ func (f *FS) Stat(name string) (fs.FileInfo, error) {
 
 // Rename implements vfs.FS.
 func (f *FS) Rename(oldName, newName string) error {
-	err := f.changeName(oldName, func() error { return f.inner.Rename(oldName, newName) })
+	err := f.changeName(oldName, func() error {
+		return f.removing(newName, func() error { return f.inner.Rename(oldName, newName) })
+	})
 	if err == nil {
 		f.watch.sectors.rename(oldName, newName)
 	}
@@ -162,7 +168,9 @@ func (f *FS) Rename(oldName, newName string) error {
 // Remove implements vfs.FS.
 func (f *FS) Remove(name string) error {
 	defer f.watch.sectors.rename(name, "")
-	return f.changeName(name, func() error { return f.inner.Remove(name) })
+	return f.changeName(name, func() error {
+		return f.removing(name, func() error { return f.inner.Remove(name) })
+	})
 }
 
 // MkdirAll implements vfs.FS.
@@ -194,7 +202,7 @@ func (f *FS) Usage(name string) (vfs.Usage, error) {
 		f.asking = r
 		go func() {
 			defer stop()
-			usage, err := f.inner.Usage(name)
+			usage, err := f.removals.measure(func() (vfs.Usage, error) { return f.inner.Usage(name) })
 			f.usageMu.Lock()
 			defer f.usageMu.Unlock()
 			f.usage, f.asking, r.err = usage, nil, err
@@ -253,8 +261,9 @@ func (s smallFile) Sync() error { return s.fs.change(Sync, s.Name(), s.File.Sync
 // dataFile is a file whose calls are only watched.
 type dataFile struct {
 	vfs.File
-	watch *Watch
-	bad   *badPages
+	watch   *Watch
+	bad     *badPages
+	written *atomic.Int64 // by all files of the FS
 }
 
 // Sync is never refused: a log takes a failed sync for lost data. Only a write that was admitted leads to a sync, so syncs are bounded too.

@@ -204,6 +204,7 @@ func (d *dataFile) WriteAt(p []byte, offset int64) (int, error) {
 		return 0, err
 	}
 	n, err := d.File.WriteAt(p, offset)
+	d.written.Add(int64(n))
 	d.bad.noteSuccess(Write, offset, n)
 	d.watch.End(Write, d.ofDisk(err, offset+int64(n)))
 	return n, err

@@ -87,7 +87,21 @@ type ServerDisk struct {
 	Machine string `json:"machine,omitempty"`
 	// Role is set for the directory of a master, a filer or a gateway. Such a disk has no volumes, and takes no DiskCommand.
 	Role string `json:"role,omitempty"`
+	// Draining says that the disk's whole server is being drained, or has been.
+	Draining bool `json:"draining,omitempty"`
 	Disk
+}
+
+// Unfreed is the size of removed files whose space has not come back. A disk that reports any gets no automatic vacuum.
+type Unfreed struct {
+	Bytes uint64 `json:"bytes"`
+	// Lasts says that the file system has had the time to free the space, so a snapshot probably holds the files.
+	Lasts bool `json:"lasts,omitempty"`
+}
+
+// Plus returns the sum for two disks.
+func (u Unfreed) Plus(other Unfreed) Unfreed {
+	return Unfreed{u.Bytes + other.Bytes, u.Lasts || other.Lasts}
 }
 
 // The values of Disk.Use.

@@ -10,4 +10,6 @@ type MetadataCopy struct {
 	Dir       string `json:"dir"`
 	Bytes     uint64 `json:"bytes"`     // of its files, which also hold the contents of small objects
 	FreeBytes uint64 `json:"freeBytes"` // of its disk
+	// FileSystem is as in Disk.
+	FileSystem string `json:"fileSystem,omitempty"`
 }

@@ -16,6 +16,9 @@ const (
 	RoleGateway = "S3 gateway"
 )
 
+// RoleLastGateway is the role of one more entry of PathFronts, for a master that adds AskLastGateway. Older masters would show it as a server.
+const RoleLastGateway, AskLastGateway = "last S3 gateway", "last"
+
 // A Front is a filer or an S3 gateway. Each tells the leader of itself once a pulse, so that the console and the shell find it.
 type Front struct {
 	Role    string `json:"role"`
@@ -79,6 +82,10 @@ type Overview struct {
 	Unplaced string    `json:"unplaced,omitempty"`
 	Failures []Failure `json:"failures,omitempty"` // the most frequent first
 
+	Hosts []HostTrouble `json:"hosts,omitempty"`
+	// LostGateway is the address of the last S3 gateway if Servers has none any more.
+	LostGateway string `json:"lostGateway,omitempty"`
+
 	// Exposed says that the store has S3 keys, and that other machines can use its other ports without a key.
 	Exposed bool `json:"exposed,omitempty"`
 
@@ -113,6 +120,21 @@ type Space struct {
 	BalancedBytes uint64 `json:"balancedBytes"`
 	// LossStopsWrites says that the repair of a failed disk would take all the space that is left.
 	LossStopsWrites bool `json:"lossStopsWrites,omitempty"`
+	// Stored is nil for masters up to 0.6.0.
+	Stored *Stored `json:"stored,omitempty"`
+}
+
+// Stored divides what all volumes take of the disks that are in service.
+type Stored struct {
+	DataBytes       uint64 `json:"dataBytes"`
+	RedundancyBytes uint64 `json:"redundancyBytes"` // the copies and the parity that stay
+	UnencodedBytes  uint64 `json:"unencodedBytes"`  // what encodings will free
+	GarbageBytes    uint64 `json:"garbageBytes"`
+	IndexBytes      uint64 `json:"indexBytes"`
+	// EncodeAfterSeconds is -erasure.after. Waiting is the open volume whose encoding frees most, and WaitingPolicy is its policy.
+	EncodeAfterSeconds int64  `json:"encodeAfterSeconds,omitempty"`
+	Waiting            uint32 `json:"waiting,omitempty"`
+	WaitingPolicy      string `json:"waitingPolicy,omitempty"`
 }
 
 // Survival counts volumes by the losses that they survive. Only copies and shards count that are present and in sync now.

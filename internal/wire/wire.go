@@ -294,6 +294,14 @@ type Disk struct {
 	ReadablePath string `json:"readablePath,omitempty"`
 	// Spins says that the kernel takes a drive below the directory for a spinning disk.
 	Spins bool `json:"spins,omitempty"`
+	// FileSystem is the same for all directories of a host that share their space, also through different mounts. Releases up to 0.6.0 send
+	// neither this field nor the next three.
+	FileSystem string `json:"fileSystem,omitempty"`
+	// WithheldBytes are unused, and not in FreeBytes: the file system keeps them for root, or the machine for its metadata.
+	WithheldBytes uint64 `json:"withheldBytes,omitempty"`
+	// Drives names the devices below the directory, with their serial numbers, as they were last seen.
+	Drives  string  `json:"drives,omitempty"`
+	Unfreed Unfreed `json:"unfreed,omitzero"`
 	// SharedDevice names a device that another disk of `weed server -disks` also used when this disk's server started.
 	SharedDevice string    `json:"sharedDevice,omitempty"`
 	Scrub        DiskScrub `json:"scrub,omitzero"`

@@ -37,7 +37,8 @@ func (h *Headroom) Usage(name string) (vfs.Usage, error) {
 		return u, err
 	}
 	if seat := h.measure(); seat > 0 {
-		u.FreeBytes -= min(u.FreeBytes, max(min(leastHeadroom, u.TotalBytes/leastShare), min(seat, u.TotalBytes/mostShare)))
+		kept := min(u.FreeBytes, max(min(leastHeadroom, u.TotalBytes/leastShare), min(seat, u.TotalBytes/mostShare)))
+		u.FreeBytes, u.WithheldBytes = u.FreeBytes-kept, u.WithheldBytes+kept
 	}
 	return u, nil
 }

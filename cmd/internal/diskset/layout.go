@@ -11,6 +11,7 @@
 package diskset
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -70,6 +71,8 @@ type Disk struct {
 	// FileSystem is the id of its file system, if that has one. Root is the directory of that file system which was shown at Mount.
 	FileSystem string `json:"fileSystem,omitempty"`
 	Root       string `json:"root,omitempty"`
+	// Drives is as in roster.Entry.
+	Drives string `json:"drives,omitempty"`
 	// Fast says that it is for a seat only, and has no volume server.
 	Fast bool `json:"fast,omitempty"`
 }
@@ -77,6 +80,7 @@ type Disk struct {
 // note records where the disk was found.
 func (d *Disk) note(f *finding) {
 	d.Path, d.Mount, d.FileSystem, d.Root, d.Fast = f.Path, f.Mount, f.fileSystem, f.mount.Root, f.fast
+	d.Drives = cmp.Or(f.Drives, d.Drives)
 	if f.Server != "" {
 		d.Server = f.Server
 	}

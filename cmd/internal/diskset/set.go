@@ -2,6 +2,7 @@ package diskset
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -306,6 +307,9 @@ func (s *Set) At(i int) string {
 
 // Path returns the path with an ordinal.
 func (s *Set) Path(i int) string { return s.places[i].path }
+
+// Drives names the drives of the disk that is at the path with an ordinal, or that was there last.
+func (s *Set) Drives(i int) string { return cmp.Or(s.disk(s.places[i].disk), &Disk{}).Drives }
 
 // HasLeft reports whether the path with an ordinal can be read, and does not lead to a disk of the machine.
 func (s *Set) HasLeft(i int) bool { return isAbsence(s.places[i].err) }

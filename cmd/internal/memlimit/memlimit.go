@@ -56,3 +56,15 @@ func Available(root fs.FS) int64 {
 	}
 	return kilobytes << 10
 }
+
+// smallBytes is the memory up to which a machine counts as a limit. The default buffers fit into a larger machine. Fixed shares would only
+// refuse blobs there, or starve a large index, while other memory is free.
+const smallBytes = 2 << 30
+
+// Budget returns the memory that buffers and heaps have to share, or 0 for no limit.
+func Budget(root fs.FS) int64 {
+	if available := Available(root); available <= smallBytes || Read(root) > 0 {
+		return available
+	}
+	return 0
+}

@@ -1,6 +1,7 @@
 package memlimit
 
 import (
+	"fmt"
 	"testing"
 	"testing/fstest"
 )
@@ -40,4 +41,23 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("limit %d", got)
 		}
 	})
+}
+
+func TestBudget(t *testing.T) {
+	for _, c := range []struct{ machineMB, limitMB, wantMB int64 }{{512, 0, 512}, {512, 1024, 512}, {8192, 0, 0}, {8192, 4096, 4096}, {0, 0, 0}} {
+		root := machine("0::/\n", map[string]string{"memory.max": fmt.Sprint(c.limitMB << 20)})
+		root["proc/meminfo"] = &fstest.MapFile{Data: fmt.Appendf(nil, "MemTotal: %d kB\n", c.machineMB<<10)}
+		if got := Budget(root) >> 20; got != c.wantMB {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}
+
+func TestOnlyALastingShortageCounts(t *testing.T) {
+	var s Shortage
+	for i, look := range []struct{ liveMB, wantMB uint64 }{{40, 0}, {40, 0}, {4, 0}, {40, 0}, {40, 0}, {40, 1024}, {4, 0}} {
+		if got := s.Needed(Heap{Limit: 32 << 20, Live: look.liveMB << 20, Runtime: 10 << 20}, 512<<20) >> 20; got != look.wantMB {
+			t.Errorf("look %d: %d MB are needed, want %d", i, got, look.wantMB)
+		}
+	}
 }

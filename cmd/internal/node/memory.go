@@ -11,8 +11,8 @@ import (
 	"weed/cmd/internal/memlimit"
 )
 
-// MemoryLimit returns the memory limit of the container in bytes, or 0 if there is none.
-var MemoryLimit = sync.OnceValue(func() int64 { return memlimit.Read(os.DirFS("/")) })
+// MemoryLimit returns the memory of the container or of a small machine in bytes, or 0 if there is no such limit.
+var MemoryLimit = sync.OnceValue(func() int64 { return memlimit.Budget(os.DirFS("/")) })
 
 // respectMemoryLimit makes the garbage collector work harder near the limit, before the kernel kills the process. A tenth is left for
 // memory that Go does not count, such as socket buffers.

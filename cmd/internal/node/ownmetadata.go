@@ -24,6 +24,8 @@ type ownMetadata struct {
 	// copies is how many copies share the machine's memory. It is 0 if no SSD is to be advised. flag puts the metadata on an SSD.
 	copies int
 	flag   string
+
+	fileSystem string // of dir, once that was measured
 }
 
 // own returns nil if this process keeps no metadata.
@@ -42,7 +44,10 @@ func (m *ownMetadata) measure() *wire.MetadataCopy {
 	if errors.Join(pathErr, sizeErr, err) != nil || usage.TotalBytes == 0 {
 		return nil
 	}
-	return &wire.MetadataCopy{Server: m.server, Dir: dir, Bytes: bytes, FreeBytes: usage.FreeBytes}
+	if m.fileSystem == "" {
+		m.fileSystem = disk.MountOf(dir).Device
+	}
+	return &wire.MetadataCopy{Server: m.server, Dir: dir, Bytes: bytes, FreeBytes: usage.FreeBytes, FileSystem: m.fileSystem}
 }
 
 // report tells one of the masters. The next heartbeat interval repeats a report that fails.

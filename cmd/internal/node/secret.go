@@ -69,7 +69,7 @@ func (f *SecretFlag) isGiven() bool { return f.path() != "" || os.Getenv(secretV
 // read reads the secret in a file, and warns if the file's group has access to it.
 func (f *SecretFlag) read(path string) (*secret.Secret, error) {
 	s, err := secret.Read(path)
-	if err == nil && !f.warned && secret.SharedWithGroup(path) {
+	if err == nil && !f.warned && secret.OpenFile() == "" && secret.SharedWithGroup(path) {
 		f.warned = true
 		cli.NewLogger().Warn("the file's group has access to the secret of the cluster: unless that is intended, as with fsGroup in Kubernetes, chmod 600 the file",
 			"file", path)

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"path/filepath"
@@ -28,6 +29,7 @@ type stateDisk struct {
 	inUse         atomic.Bool
 	usage         atomic.Pointer[vfs.Usage]
 	othersCanRead atomic.Bool
+	drives        atomic.Pointer[string] // nil before the first probe has succeeded
 	// checking gets the result of the check that is in flight. So only one check is stuck in a disk that hangs.
 	checking chan error
 }
@@ -67,7 +69,9 @@ func (d *stateDisk) probe(depth disk.Depth) error {
 		return err
 	}
 	usage, err := disk.CheckSpace(vfs.OS, d.path)
-	d.usage.Store(&usage)
+	if d.usage.Store(&usage); d.drives.Load() == nil {
+		d.drives.Store(new(disk.MountOf(d.path).Drives()))
+	}
 	d.othersCanRead.Store(disk.OthersCanRead(d.path, d.marker))
 	return err
 }
@@ -96,7 +100,7 @@ func (d *stateDisk) check() error {
 func (d *stateDisk) describe() *wire.ServerDisk {
 	status, usage := d.watch.Status(), d.usage.Load()
 	out := &wire.ServerDisk{Server: d.server, Role: d.role, Disk: wire.Disk{Dir: d.path, State: string(status.State), Reason: status.Reason,
-		HoldsState: true, TotalBytes: usage.TotalBytes, FreeBytes: usage.FreeBytes}}
+		HoldsState: true, TotalBytes: usage.TotalBytes, FreeBytes: usage.FreeBytes, Drives: *cmp.Or(d.drives.Load(), new(""))}}
 	if d.othersCanRead.Load() {
 		out.ReadablePath = d.path
 	}
@@ -136,6 +140,7 @@ func (n node) withReports(ctx context.Context, masters []string, disks []*stateD
 		all.Go(func() { d.report(ctx, c, n.pulse) })
 	}
 	all.Go(func() { reportFailures(ctx, c, masters, n.guard.Failures) })
+	all.Go(func() { n.reportHostTrouble(ctx, c, masters) })
 	err = run()
 	cancel()
 	all.Wait()

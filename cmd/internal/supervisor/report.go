@@ -42,14 +42,14 @@ func (r *reporter) report(ctx context.Context) {
 		if !status.State.Broken() {
 			status = disk.Status{State: disk.Failed, Reason: "its volume server keeps ending: see the log"}
 		}
-		send(server.Address, wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason}, func(c wire.DiskCommand) error {
+		send(server.Address, wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, Drives: r.Disks.Drives(i)}, func(c wire.DiskCommand) error {
 			return r.command(ctx, i, c)
 		})
 	}
 	var working []wire.ServerDisk // the fast directories, which nobody else reports
 	for i := len(r.Volumes); i < r.Disks.Count(); i++ {
 		status, space := r.Disks.Status(i), r.Disks.Space(i)
-		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, MetadataOnly: true}
+		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, MetadataOnly: true, Drives: r.Disks.Drives(i)}
 		if d.IsBroken() {
 			send(r.Master.Address, d, func(c wire.DiskCommand) error { return r.command(ctx, i, c) })
 			continue
@@ -62,7 +62,7 @@ func (r *reporter) report(ctx context.Context) {
 	}
 	for _, d := range r.Disks.Removed() {
 		gone := wire.Disk{Dir: d.Path, State: string(disk.Missing), Reason: "it is at no path of -disks", Use: wire.DiskRemoved, Mount: d.Mount,
-			MetadataOnly: d.Fast}
+			MetadataOnly: d.Fast, Drives: d.Drives}
 		send(r.Master.Address, gone, func(c wire.DiskCommand) error {
 			if c.Op != wire.DiskForget {
 				return fmt.Errorf("%s is not in -disks: add it and restart the server, or give it up with disk.forget", d.Path)

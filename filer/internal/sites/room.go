@@ -14,6 +14,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/cluster/capacity"
+	"weed/internal/cluster/space"
 	"weed/internal/wire"
 )
 
@@ -133,7 +134,7 @@ func (b *bucket) measureAside(ctx context.Context, term string) (int64, error) {
 // freeBytes returns how many bytes of new objects fit into a cluster. That is unknown while no volume server is up.
 func freeBytes(cluster *wire.Overview) (free int64, known bool) {
 	const most = 1 << 50 // a system that does not tell its free space reports the largest number
-	counted := map[[2]string]bool{}
+	counted := map[space.FileSystem]bool{}
 	for i := range cluster.Servers {
 		s := &cluster.Servers[i]
 		if s.Role != wire.RoleVolume || s.DownSince != 0 || len(s.Disks) == 0 {
@@ -143,7 +144,7 @@ func freeBytes(cluster *wire.Overview) (free int64, known bool) {
 		var spare uint64
 		for j := range s.Disks {
 			d := &s.Disks[j]
-			if system := [2]string{cmp.Or(s.Machine, host), cmp.Or(d.Mount, d.Dir)}; d.Use == "" && !s.Draining && !counted[system] {
+			if system := space.FileSystemOf(cmp.Or(s.Machine, host), d); d.Use == "" && !s.Draining && !counted[system] {
 				spare, counted[system] = spare+min(d.SpareBytes, most), true
 			}
 		}

@@ -20,7 +20,7 @@ func metadataBytes(o *wire.Overview) (most uint64) {
 func (space *Space) UsedBytes() uint64 { return space.DataBytes + space.MetadataBytes }
 
 func (space *Space) usedText() string {
-	text := amount.Bytes(space.UsedBytes()) + " used"
+	text := "The stored " + amount.Bytes(space.UsedBytes())
 	if space.MetadataBytes > 0 {
 		text += " (metadata: " + amount.Bytes(space.MetadataBytes) + ")"
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestMetadataCountsOnceAsUsed(t *testing.T) {
 	o := &wire.Overview{Collections: map[string]wire.Usage{"": {Bytes: 40}}, Metadata: []wire.MetadataCopy{{Bytes: 90}, {Bytes: 100}, {Bytes: 95}}}
-	if space := SpaceOf(o); space.DataBytes != 40 || !strings.HasSuffix(space.String(), ", 140 B used (metadata: 100 B).") {
+	if space := SpaceOf(o); space.DataBytes != 40 || !strings.Contains(space.String(), "The stored 140 B (metadata: 100 B)") {
 		t.Errorf("%#v: %s", space, space.String())
 	}
 }

@@ -23,7 +23,11 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 	all := ofMasters(masters, now)
 	if o != nil {
 		all = slices.Concat(all, OfServers(masters, o, now), ofUnready(o), ofUnreached(o), ofFailures(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o),
-			ofForecast(o), ofSurvive(o), ofOutgrown(o), ofMetadataSpace(o), ofWork(o), ofScrubs(o), ofStores(o), ofBackup(o.Backup, now), ofClock(o, now))
+			ofForecast(o), ofSurvive(o), ofOutgrown(o), ofMetadataSpace(o), ofWork(o), ofScrubs(o), ofStores(o), ofBackup(o.Backup, now), ofClock(o, now),
+			ofHosts(o))
+		if o.LostGateway != "" {
+			all = append(all, New(NoGateway, Fields{"address": o.LostGateway}))
+		}
 		if o.Exposed {
 			all = append(all, New(Exposed, nil))
 		}

@@ -83,6 +83,9 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 	if d.Unused != "" {
 		note(DiskUnused, Fields{"reason": d.Unused})
 	}
+	if d.Unfreed.Lasts && d.Use == "" {
+		note(VacuumsHeld, Fields{"size": amount.Bytes(d.Unfreed.Bytes)})
+	}
 	if d.Damaged > 0 {
 		note(DiskDamaged, Fields{"volumes": amount.Of(d.Damaged, "volume")})
 	}

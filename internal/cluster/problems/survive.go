@@ -29,7 +29,7 @@ const adviseTwoFrom = 6
 
 // Notes returns what an operator should know about the losses that the store survives. These are no problems, because they are choices.
 func Notes(o *wire.Overview, stores []wire.StoreStatus, style spelling.Style) (notes []string) {
-	notes = append(clockNotes(&o.Clock, style), failureNotes(o)...)
+	notes = slices.Concat(clockNotes(&o.Clock, style), failureNotes(o), deviceNotes(o))
 	machines := map[string]bool{}
 	for i := range o.Servers {
 		machines[o.Servers[i].Machine] = true

@@ -23,9 +23,9 @@ func onDisks(machines, disks int) *wire.Overview {
 
 func TestSpaceWithShards(t *testing.T) {
 	for want, c := range map[string]struct{ machines, disks, data int }{
-		"8 disks, 960 B raw, about 720 B usable with 6+2, 40 B used.":      {1, 8, 6},
-		"6 disks, 720 B raw, about 480 B usable with 4+2, 40 B used.":      {3, 2, 4},
-		"6 disks, 720 B raw, about 240 B usable with 3 copies, 40 B used.": {1, 6, 0},
+		"About 680 B more fit with 6+2. The stored 40 B are on disks of 960 B.":      {1, 8, 6},
+		"About 440 B more fit with 4+2. The stored 40 B are on disks of 720 B.":      {3, 2, 4},
+		"About 200 B more fit with 3 copies. The stored 40 B are on disks of 720 B.": {1, 6, 0},
 	} {
 		o := onDisks(c.machines, c.disks)
 		o.DataShards, o.ParityShards = c.data, 2

@@ -144,8 +144,14 @@ var faults = map[Kind]func(*store){
 	LossStopsWrites: func(s *store) {
 		s.Space = &wire.Space{UsableBytes: 1 << 30, BalancedBytes: 1 << 30, LossStopsWrites: true}
 	},
-	DiskWorn:  withDisk(wire.Disk{BadSectors: wornSectors, Volumes: 1}),
-	ScrubLate: withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
+	NoGateway:  func(s *store) { s.LostGateway = "a:8333" },
+	SecretOpen: func(s *store) { s.Hosts = []wire.HostTrouble{{Host: "a", OpenSecret: "/nas/cluster.secret"}} },
+	MemoryShort: func(s *store) {
+		s.Hosts = []wire.HostTrouble{{Host: "a", MemoryBytes: 512 << 20, NeededBytes: 1 << 30}}
+	},
+	VacuumsHeld: withDisk(wire.Disk{Unfreed: wire.Unfreed{Bytes: 60 << 20, Lasts: true}}),
+	DiskWorn:    withDisk(wire.Disk{BadSectors: wornSectors, Volumes: 1}),
+	ScrubLate:   withDisk(wire.Disk{Scrub: wire.DiskScrub{Late: true, OldestSeconds: 4e6, DeadlineSeconds: 3e6, BytesPerSecond: 1 << 20}}),
 	MetadataOutgrown: func(s *store) {
 		s.Outgrown = &wire.Outgrown{Bytes: 4 << 30, Copies: 3, MemoryBytes: 8 << 30, Flag: "-disks.metadata"}
 	},

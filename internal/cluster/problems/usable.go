@@ -10,7 +10,7 @@ import (
 	"weed/internal/wire"
 )
 
-// Space is what a store holds, and what it can still take. Only RawBytes counts copies and parity.
+// Space is what a store holds, and what it can still take. Only RawBytes and Parts count copies and parity.
 type Space struct {
 	Disks        int    `json:"disks"`
 	RawBytes     uint64 `json:"rawBytes"`
@@ -22,6 +22,8 @@ type Space struct {
 	UsableBytes uint64 `json:"usableBytes"`
 	Copies      int    `json:"copies"`
 	Scheme      string `json:"scheme,omitempty"`
+	// Parts add up to RawBytes. A leader of 0.6.0 or earlier gives none, and neither does a leader that still waits for reports.
+	Parts []SpacePart `json:"parts,omitempty"`
 }
 
 func (space *Space) String() string {
@@ -29,8 +31,7 @@ func (space *Space) String() string {
 	if space.Copies == 1 {
 		copies = "1 copy"
 	}
-	return fmt.Sprintf("%s, %s raw, about %s usable with %s, %s.", amount.Of(space.Disks, "disk"), amount.Bytes(space.RawBytes),
-		amount.Bytes(space.UsedBytes()+space.UsableBytes), cmp.Or(space.Scheme, copies), space.usedText())
+	return fmt.Sprintf("About %s more fit with %s. %s %s.", amount.Bytes(space.UsableBytes), cmp.Or(space.Scheme, copies), space.usedText(), space.takenText())
 }
 
 // SpaceOf counts only the servers that are up.
@@ -43,23 +44,23 @@ func SpaceOf(o *wire.Overview) Space {
 	if o.DataShards > 0 {
 		space.Scheme = fmt.Sprintf("%d+%d", o.DataShards, o.ParityShards)
 	}
-	account := accountOf(o)
+	servers := serversInService(o)
+	account := model.NewAccount(servers, o.VolumeSizeLimitBytes, o.DataShards > 0)
 	if space.Disks, space.RawBytes = account.Disks, account.RawBytes; o.Space != nil {
-		space.UsableBytes = o.Space.UsableBytes
+		space.UsableBytes, space.Parts = o.Space.UsableBytes, partsOf(o, servers)
 	} else {
 		space.UsableBytes = space.estimate(o, account)
 	}
 	return space
 }
 
-func accountOf(o *wire.Overview) *model.Account {
-	var servers []model.Server
+func serversInService(o *wire.Overview) (servers []model.Server) {
 	for i := range o.Servers {
 		if s := &o.Servers[i]; s.DownSince == 0 && !s.Draining && len(s.Disks) > 0 {
 			servers = append(servers, model.Server{Name: s.Address, Host: hostOf(s.Address), Machine: s.Machine, Disks: s.Disks})
 		}
 	}
-	return model.NewAccount(servers, o.VolumeSizeLimitBytes, o.DataShards > 0)
+	return servers
 }
 
 // estimate is for a leader that has no forecast. It does not know the volumes, so it counts all data as if it were encoded again.

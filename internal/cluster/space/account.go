@@ -43,12 +43,11 @@ type entry struct {
 // NewAccount returns an account without volumes. With encodes, each disk will need the reserve for the vacuum of a coded volume,
 // even if it keeps less now. limitBytes is the masters' limit for the size of a volume, or 0 if that is not known.
 func NewAccount(servers []Server, limitBytes uint64, encodes bool) *Account {
-	type fileSystem struct{ host, mount string }
-	users := map[fileSystem]int{}
+	users := map[FileSystem]int{}
 	for i := range servers {
 		for j := range servers[i].Disks {
 			if d := &servers[i].Disks[j]; inService(d) {
-				users[fileSystem{servers[i].Host, cmp.Or(d.Mount, d.Dir)}]++
+				users[FileSystemOf(servers[i].Host, d)]++
 			}
 		}
 	}
@@ -65,12 +64,15 @@ func NewAccount(servers []Server, limitBytes uint64, encodes bool) *Account {
 		for j := range s.Disks {
 			if d := &s.Disks[j]; inService(d) {
 				// Directories on one file system all report its size and its free space.
-				n := users[fileSystem{s.Host, cmp.Or(d.Mount, d.Dir)}]
-				a.Disks, a.RawBytes = a.Disks+1, a.RawBytes+d.TotalBytes/uint64(n)
+				n := users[FileSystemOf(s.Host, d)]
+				a.Disks++
 				e.spare += float64(finalSpare(d, limitBytes, encodes)) / float64(n)
 			}
 		}
 		a.byName[s.Name], a.entries = len(a.entries), append(a.entries, e)
+	}
+	for system := range users {
+		a.RawBytes += system.totalBytes
 	}
 	a.machines = len(machines)
 	return a

@@ -1,9 +1,10 @@
 // Package space is the masters' one account of disk space. Allocation, repair, encoding, vacuum, -survive and status all ask it.
 //
-// It answers three questions:
+// It answers four questions:
 //   - What can a server take now? See Free.
 //   - What have running jobs reserved? See Ledger.
 //   - What will the data finally take, and how much more fits? See Account.
+//   - What takes the space now? See Parts.
 //
 // Its rule: a step begins only if it can finish, and leaves space for the step that frees space. A repair may use that reserve.
 //

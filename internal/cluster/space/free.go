@@ -21,6 +21,8 @@ type Free struct {
 	Frees int64
 	// Volume is the size at which a volume is full here.
 	Volume int64
+	// Unfreed is set if a disk keeps its removed files. A vacuum then only takes space.
+	Unfreed wire.Unfreed
 }
 
 // FreeOf returns the free space of a server with some disks. limitBytes is the masters' limit for the size of a volume.
@@ -40,7 +42,7 @@ func FreeOf(disks []wire.Disk, limitBytes uint64) Free {
 		if spare := spareOf(d); first || spare > r.Spare {
 			r.Spare, first = spare, false
 		}
-		r.Work = max(r.Work, WorkOf(d))
+		r.Work, r.Unfreed = max(r.Work, WorkOf(d)), r.Unfreed.Plus(d.Unfreed)
 	}
 	if largest > 0 {
 		r.Volume = min(r.Volume, bounded(largest/volumesPerDisk))

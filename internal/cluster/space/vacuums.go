@@ -12,9 +12,11 @@ type Vacuums struct {
 	Retried map[blob.VolumeID]bool
 	// Freeing has the servers that are short of space for their writers, and that will get more from vacuums.
 	Freeing map[string]bool
+	// Held has the volumes whose vacuum would free nothing, because a disk keeps its removed files.
+	Held map[blob.VolumeID]bool
 }
 
 // Due reports whether a volume is to be vacuumed now. share is its garbage.
 func (v Vacuums) Due(id blob.VolumeID, primary string, share, threshold float64) bool {
-	return share > 0 && (v.Chosen[id] || share >= threshold && !v.Late[primary])
+	return share > 0 && !v.Held[id] && (v.Chosen[id] || share >= threshold && !v.Late[primary])
 }

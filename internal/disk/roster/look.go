@@ -58,11 +58,13 @@ type Finding struct {
 	State  bool   // it holds one of StateNames
 	Secret bool   // among them the secret
 	Mount  string // the mount point of its file system, "" if that is not known
+	Drives string // as disk.Mount.Drives names them
 }
 
 // Look reads a directory, and changes nothing. A directory that does not exist counts as empty.
 func Look(fsys vfs.FS, dir string) Finding {
-	f := Finding{Path: absolute(dir), Mount: disk.MountOf(dir).Point}
+	mount := disk.MountOf(dir)
+	f := Finding{Path: absolute(dir), Mount: mount.Point, Drives: mount.Drives()}
 	entries, err := fsys.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		f.Err = err

@@ -1,6 +1,7 @@
 package roster
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,8 @@ type Entry struct {
 	ID    string `json:"id"`
 	Path  string `json:"path"`            // where it was seen last
 	Mount string `json:"mount,omitempty"` // the mount point that it was stored below
+	// Drives is remembered because Linux no longer shows a drive that has died.
+	Drives string `json:"drives,omitempty"`
 	// Unused says that the directory was named in -dir, but could never be opened.
 	Unused bool `json:"unused,omitempty"`
 	// State says that `weed server` keeps its state here. OldState says that the directory has such files, which are not in use.
@@ -125,6 +128,7 @@ func Match(found []Finding) (Roster, []Place) {
 	for i, p := range places {
 		if p.Err == nil {
 			p.Entry.Path, p.Entry.Mount, p.Entry.Unused = found[i].Path, found[i].Mount, false
+			p.Entry.Drives = cmp.Or(found[i].Drives, p.Entry.Drives)
 		}
 	}
 	r.Disks = slices.DeleteFunc(r.Disks, func(e *Entry) bool { // nobody misses these

@@ -1,8 +1,11 @@
 package vfs
 
 import (
+	"io/fs"
+	"os"
 	"runtime"
 	"runtime/metrics"
+	"sync"
 	"time"
 	"weak"
 )
@@ -21,14 +24,39 @@ func Abandon(f File) {
 		f = wrapper.Unwrap()
 	}
 	if file, ok := f.(*osFile); ok {
+		if info, err := file.Stat(); err == nil {
+			abandoned.mu.Lock()
+			defer abandoned.mu.Unlock()
+			abandoned.files[weak.Make(file)] = info
+		}
 		collectUntilGone(weak.Make(file), collectEvery)
 	}
+}
+
+var abandoned = struct {
+	mu    sync.Mutex
+	files map[weak.Pointer[osFile]]fs.FileInfo
+}{files: map[weak.Pointer[osFile]]fs.FileInfo{}}
+
+// IsAbandoned reports whether a file was given to Abandon, and is still open.
+func IsAbandoned(info fs.FileInfo) bool {
+	abandoned.mu.Lock()
+	defer abandoned.mu.Unlock()
+	for file, its := range abandoned.files {
+		if os.SameFile(info, its) && file.Value() != nil {
+			return true
+		}
+	}
+	return false
 }
 
 func collectUntilGone(file weak.Pointer[osFile], pause time.Duration) {
 	before := collections()
 	time.AfterFunc(pause, func() {
 		if file.Value() == nil {
+			abandoned.mu.Lock()
+			defer abandoned.mu.Unlock()
+			delete(abandoned.files, file)
 			return
 		}
 		if collections() == before { // any collection serves all abandoned files

@@ -68,9 +68,13 @@ func (osFS) Usage(name string) (Usage, error) {
 	if err := retry(func() error { return unix.Statfs(name, &st) }); err != nil {
 		return Usage{}, &fs.PathError{Op: "statfs", Path: name, Err: err}
 	}
-	block := uint64(st.Bsize)
+	return usageOf(&st), nil
+}
+
+func usageOf(st *unix.Statfs_t) Usage {
+	block := statfsUnit(st)
 	available := uint64(max(st.Bavail, 0)) // FreeBSD counts below zero once root uses the reserved blocks
-	return Usage{TotalBytes: st.Blocks * block, FreeBytes: available * block}, nil
+	return Usage{TotalBytes: st.Blocks * block, FreeBytes: available * block, WithheldBytes: (st.Bfree - min(st.Bfree, available)) * block}
 }
 
 // osFile is an *os.File, whose ReadAt and WriteAt already go on after EINTR and after a short transfer.

@@ -106,4 +106,6 @@ type Puncher interface {
 type Usage struct {
 	TotalBytes uint64
 	FreeBytes  uint64
+	// WithheldBytes are unused, but are kept for others, such as root.
+	WithheldBytes uint64
 }

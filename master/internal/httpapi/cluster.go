@@ -61,6 +61,7 @@ func (h adminRoutes) serveRemove(ctx *fasthttp.RequestCtx) {
 		h.api.fail(ctx, err)
 		return
 	}
+	h.Registry.Fronts.Retire(peer.Address)
 	h.Term.Log.Info("master removed from the cluster", "master", peer.Address)
 	httpx.JSON(ctx, fasthttp.StatusOK, map[string]string{"removed": peer.Address})
 }

@@ -26,7 +26,7 @@ func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 	h.Term.AwaitServers()
 	h.Term.Tree.WalkServers(func(s topology.ServerStatus) {
 		for _, d := range s.Disks {
-			list.Disks = append(list.Disks, wire.ServerDisk{Server: s.URL, Machine: s.Machine, Disk: d})
+			list.Disks = append(list.Disks, wire.ServerDisk{Server: s.URL, Machine: s.Machine, Draining: h.Term.Tree.Draining(s.Name), Disk: d})
 		}
 	})
 	list.Disks = append(list.Disks, h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
@@ -157,7 +157,7 @@ func (h internalRoutes) serveMetadataCopy(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "name the server and the directory of the metadata")
 		return
 	}
-	h.Registry.Metadata.Note(c, h.Term.Now())
+	h.Registry.Metadata.Note(c.Server, c, h.Term.Now())
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
 }
 

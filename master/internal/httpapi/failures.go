@@ -3,6 +3,7 @@ package httpapi
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/valyala/fasthttp"
@@ -47,4 +48,21 @@ func (h blobRoutes) noteFailure(ctx *fasthttp.RequestCtx, w allocate.Wish, err e
 	if row := errorTable.Find(err); errors.Is(err, topology.ErrNoFreeSlots) || httpx.IsFault(row.Status, err, []error{errSlowDown}) {
 		h.api.cfg.Guard.NoteFailure(ctx, failures.Request{Role: wire.RoleMaster, Operation: "assign"}, row.Cause())
 	}
+}
+
+// serveHostTrouble answers wire.PathHostTrouble.
+func (h internalRoutes) serveHostTrouble(ctx *fasthttp.RequestCtx) {
+	body, err := httpx.ReadBody(ctx, h.api.beats, 2<<10)
+	if err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	defer body.Release()
+	var report wire.HostTrouble
+	if json.Unmarshal(body.Bytes, &report) != nil || report.Host == "" {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "this is not a report about a host")
+		return
+	}
+	h.Registry.Hosts.Note(fmt.Sprint(report.Host, " ", report.Process), report, h.Term.Now())
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
 }

@@ -110,5 +110,9 @@ func (h internalRoutes) serveFront(ctx *fasthttp.RequestCtx) {
 
 // serveFronts answers wire.PathFronts.
 func (h internalRoutes) serveFronts(ctx *fasthttp.RequestCtx) {
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse))
+	list := h.Registry.Fronts.List
+	if ctx.QueryArgs().Has(wire.AskLastGateway) {
+		list = h.Registry.Fronts.ForNextLeader
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, list(h.Term.Now(), h.Term.Cfg.Pulse))
 }

@@ -44,6 +44,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	}
 	h.Registry.Fronts.DropListed(o.Servers)
 	o.Servers = append(o.Servers, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
+	o.LostGateway, o.Hosts = h.Registry.Fronts.LostGateway(h.Term.Now(), h.Term.Cfg.Pulse), h.Registry.Hosts.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	for _, c := range h.Health.Current() {
 		trouble := wire.Trouble{Diagnosis: c.Diagnosis, Volumes: c.Volumes, Outlook: h.Redundancy.Doing(c.First[0]),
 			Since: h.Term.Now().Add(-time.Duration(c.Pulses) * h.Term.Cfg.Pulse).Unix()}

@@ -128,6 +128,7 @@ var leaderRoutes = map[string]leaderRoute{
 	"/vol/forget":         {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveForget)},
 	"/server/drain":       {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveDrain)},
 	"/server/drain/check": {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveDrainCheck)},
+	"/server/forget":      {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveForgetFront)},
 	"/server/giveup":      {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveGiveUp)},
 	"/cluster/remove":     {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveRemove), passing: passing{grace: node.RaftTimeout}},
 	"/cluster/transfer":   {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveTransfer), passing: passing{grace: node.RaftTimeout}},
@@ -151,6 +152,7 @@ var leaderRoutes = map[string]leaderRoute{
 	"/disk/" + wire.DiskPlan:    diskRoute,
 	"/disk/" + wire.DiskMove:    diskRoute,
 
+	wire.PathHostTrouble:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveHostTrouble), passing: asIs},
 	wire.PathMetadataCopy: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveMetadataCopy), passing: asIs},
 
 	wire.PathStateDisk:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStateDisk), passing: asIs},

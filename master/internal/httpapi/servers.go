@@ -37,6 +37,17 @@ func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
 	}{h.Term.AddressOf(server), h.Recovery.Awaited()})
 }
 
+// serveForgetFront answers POST /server/forget: the operator declares that a stopped filer or gateway is not needed any more.
+func (h adminRoutes) serveForgetFront(ctx *fasthttp.RequestCtx) {
+	server := param(ctx, "server")
+	if err := h.Registry.Fronts.Forget(server, h.Term.Now(), h.Term.Cfg.Pulse); err != nil {
+		h.api.fail(ctx, err)
+		return
+	}
+	h.Term.Log.Info("a filer or a gateway is forgotten", "server", server)
+	httpx.JSON(ctx, fasthttp.StatusOK, map[string]string{"forgotten": server})
+}
+
 // serveDrain answers POST /server/drain: it starts to empty a server, or stops with undo=true.
 func (h adminRoutes) serveDrain(ctx *fasthttp.RequestCtx) {
 	names, err := h.drained(ctx)

@@ -1,8 +1,12 @@
 package leadership
 
 import (
+	"maps"
+	"math"
+	"slices"
 	"testing"
 
+	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
@@ -95,5 +99,57 @@ func TestDamagedGarbageOfACodedVolumeIsVacuumed(t *testing.T) {
 	s.rest()
 	if c := d.copies[d.needsVacuum]; c == nil || c.DeletedByteCount > 0 || c.Code == 0 {
 		t.Errorf("volume %d is %+v\n%s", d.needsVacuum, c, s)
+	}
+}
+
+func TestVacuumsWaitForSnapshots(t *testing.T) {
+	t.Parallel()
+	for _, erasure := range []state.Policy{{}, {Mode: state.Auto}} {
+		s := startSimStore(t, 0, terabyte/2, func(c *node.Config) { c.Erasure = erasure }, equal(3, 8))
+		garbageAfter := func(change func(*simDisk)) uint64 {
+			s.mu.Lock()
+			for _, d := range s.disks {
+				change(d)
+			}
+			s.mu.Unlock()
+			s.rest()
+			return s.space().Stored.GarbageBytes
+		}
+		s.fillTo(4 * terabyte)
+		garbageAfter(func(d *simDisk) { d.unfreed.Bytes = terabyte })
+		s.remove(0.5)
+		all := garbageAfter(func(*simDisk) {})
+		if stored := s.space().Stored; all < (stored.DataBytes+stored.RedundancyBytes+stored.UnencodedBytes)/100*99 {
+			t.Fatalf("%v: disks that have freed nothing are vacuumed: %+v", erasure, stored)
+		}
+		if garbageAfter(func(d *simDisk) { d.unfreed.Lasts = true }) != all || len(s.leader.Redundancy.Freeing.Vacuums().Chosen) > 0 {
+			t.Fatalf("%v: vacuums run beside snapshots, or are expected", erasure)
+		}
+		if garbageAfter(func(d *simDisk) { d.needsVacuum = slices.Min(slices.Collect(maps.Keys(d.copies))) }) >= all {
+			t.Errorf("%v: a vacuum that repairs damage waits", erasure)
+		}
+		if left := garbageAfter(func(d *simDisk) { d.unfreed = wire.Unfreed{} }); left > 0 {
+			t.Errorf("%v: %d bytes of garbage outlive the snapshots", erasure, left)
+		}
+	}
+}
+
+func TestAccountFollowsTheData(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 2, 48, equal(8, 8))
+	s.fillTo(s.usable() / 4)
+	s.remove(0.1)
+	s.rest()
+	var used float64
+	s.Tree.WalkServers(func(at topology.ServerStatus) { used += float64(at.Disks[0].TotalBytes - at.Disks[0].FreeBytes) })
+	got, data := s.space().Stored, float64(s.data)
+	for name, figure := range map[string]struct {
+		got  uint64
+		want float64
+	}{"data": {got.DataBytes, data}, "parity of 6+2": {got.RedundancyBytes, data / 3}, "garbage": {got.GarbageBytes, used / 10},
+		"copies that wait": {got.UnencodedBytes, used*0.9 - data*8/6}} {
+		if figure.got == 0 || math.Abs(float64(figure.got)-figure.want) > figure.want/100 {
+			t.Errorf("%s: %d bytes, want %.0f", name, figure.got, figure.want)
+		}
 	}
 }

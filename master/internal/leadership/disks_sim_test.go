@@ -37,6 +37,7 @@ type simShard struct {
 // A simDisk is a volume server. The mutex of its store guards it.
 type simDisk struct {
 	needsVacuum uint32 // see wire.Disk
+	unfreed     wire.Unfreed
 
 	store         *simStore
 	name, machine string
@@ -115,7 +116,7 @@ func (d *simDisk) describe() wire.Disk {
 	covered := min(largest, d.total/10)
 	spare := free + d.compacting - max(d.total/100, covered+half*covered/2+lastBytes)
 	out := wire.Disk{NeedsVacuum: d.needsVacuum, Dir: "/" + d.name, TotalBytes: uint64(d.total), FreeBytes: uint64(max(free, 0)), SpareBytes: uint64(max(spare, 0)),
-		ShortBytes: uint64(max(-spare, 0)), CopyBytes: uint64(max(free-lastBytes, 0)), Volumes: len(d.copies)}
+		ShortBytes: uint64(max(-spare, 0)), CopyBytes: uint64(max(free-lastBytes, 0)), Volumes: len(d.copies), Unfreed: d.unfreed}
 	slot := d.fullBytes() / 128 // as 256 MiB are to 30 GB
 	if out.Slots = int(max((max(spare, 0)+held)/slot, 7)); spare >= 0 {
 		out.FreeSlots = min(max(out.Slots-out.Volumes, 0), int(max(spare/slot, 1)))

@@ -43,7 +43,8 @@ func (ls *Watcher) Run(ctx context.Context) {
 	watch.Go(func() { ls.followClock(ctx) })
 	jobs := async.Jobs{Clock: ls.node.Clock}
 	jobs.Start(func() { ls.leftovers.DeleteLeftovers(ctx) })
-	jobs.Start(func() { ls.followFronts(ctx) })
+	gateway := ls.loadGateway()
+	jobs.Start(func() { ls.followFronts(ctx, gateway) })
 	jobs.Start(func() { ls.Extents.Keep(ctx) })
 	ls.followLeadership(ctx)
 	watch.Wait()

@@ -115,7 +115,9 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 	if c.Machines != nil {
 		survival = &wire.Survival{Machines: []int{}, Disks: []int{}, Partial: c.Blind}
 	}
+	stored := newTally(c, now.account)
 	for f := range all {
+		stored.count(f)
 		if now.count(f); damaged.lost != "" {
 			damaged.count(f)
 		}
@@ -124,6 +126,7 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 		}
 	}
 	for f := range sets {
+		stored.countSet(f)
 		if now.countSet(f); damaged.lost != "" {
 			damaged.countSet(f)
 		}
@@ -136,7 +139,7 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 		return survival, nil
 	}
 	forecast := now.forecast()
-	s := &wire.Space{UsableBytes: uint64(max(forecast.InPlace, 0)), BalancedBytes: uint64(max(forecast.Balanced, 0))}
+	s := &wire.Space{UsableBytes: uint64(max(forecast.InPlace, 0)), BalancedBytes: uint64(max(forecast.Balanced, 0)), Stored: &stored.Stored}
 	if c.Losses > 0 { // the balance makes it so
 		s.UsableBytes = s.BalancedBytes
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weed/internal/wire"
 	"weed/master/state"
 )
 
@@ -41,7 +42,7 @@ func (c *coded) replace() (ending bool) {
 		again = "compacting it for a narrower scheme, because a server is being drained"
 	case outdone:
 		again = "compacting it for the scheme " + better.String()
-	case c.Memory.Vacuum, c.relievesFullDisk(), c.IsVacuumDue(c.Volume.Primary, &primary.VolumeInfo):
+	case c.Memory.Vacuum, (c.relievesFullDisk() || c.IsVacuumDue(c.Volume.Primary, &primary.VolumeInfo)) && !c.isVacuumUseless():
 		again = "vacuuming it"
 	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare):
 		again = "compacting it, because much was written since its encoding"
@@ -152,4 +153,13 @@ func (c *coded) resize() {
 	} else if v.Wanted().Copies() < members {
 		c.Waits = errNoMembers(members).Error()
 	}
+}
+
+// isVacuumUseless reports whether a disk would keep its old shard after a vacuum, and no damage asks for the vacuum.
+func (c *coded) isVacuumUseless() bool {
+	keepsFiles := func(name state.ServerID) bool { return c.Server(name).Free.Unfreed.Bytes > 0 }
+	hasDamage := func(name state.ServerID) bool {
+		return slices.ContainsFunc(c.Server(name).Disks, func(d wire.Disk) bool { return d.NeedsVacuum == uint32(c.ID) })
+	}
+	return slices.ContainsFunc(c.code.Holders, keepsFiles) && !slices.ContainsFunc(c.Volume.Members, hasDamage)
 }

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/groups"
 	"weed/master/internal/keylease"
@@ -32,7 +33,8 @@ type Controller struct {
 	Fronts      Fronts
 	Failures    Failures
 	StateDisks  StateDisks
-	Metadata    MetadataCopies
+	Metadata    Recent[wire.MetadataCopy]
+	Hosts       Recent[wire.HostTrouble]
 	SeatTurn    SeatTurn
 }
 

@@ -46,8 +46,10 @@ func (a *automatic) round() {
 	working := maps.Clone(a.working) // before the reports, which so show the vacuums of all other disks
 	a.mu.Unlock()
 	able, plain := a.candidates(servers)
+	able, held := a.withoutHeld(able, servers)
 	a.declines = markDying(able, a.declines, t.Now(), t.Cfg.Pulse)
 	choice := choose(servers, able, t.Cfg.GarbageThreshold, t.Cfg.LateVacuums)
+	choice.Held = held
 	for i := range able {
 		if c := &able[i]; !c.Coded { // the planner vacuums the others
 			c.Class = classFor(c, servers).String()
@@ -155,6 +157,9 @@ func (a *automatic) setWorking(here disk, on bool) {
 func (a *automatic) work(here disk, queue []compaction.Volume) {
 	t, began, advanced := a.term, a.term.Now(), false
 	for _, at := range queue {
+		if a.unfreedOf(&at).Bytes > 0 && !a.repairs(&at) { // the vacuum before may have shown that
+			continue
+		}
 		if err := a.runner.Vacuum(at); err != nil {
 			a.refuse(at, err)
 		} else if advanced = true; t.Now().Sub(began) >= t.Cfg.Pulse {

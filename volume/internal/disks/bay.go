@@ -296,7 +296,12 @@ func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 	out := wire.Disk{Dir: d.Path, ShortBytes: d.ShortBytes, CopyBytes: d.CopyBytes, SpareBytes: d.SpareBytes, Punches: true,
 		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
 		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
-		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount), BadSectors: s.badSectors()}
+		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount), BadSectors: s.badSectors(),
+		Drives: entry.Drives, WithheldBytes: d.Usage.WithheldBytes}
+	if files := s.fs.Load(); d.Usage.TotalBytes > 0 {
+		out.FileSystem = files.Mount.Device
+		out.Unfreed.Bytes, out.Unfreed.Lasts = files.Unfreed(d.Usage)
+	}
 	if s.othersCanRead.Load() && !entry.Forgotten {
 		out.ReadablePath, _ = filepath.Abs(s.path) // without a working directory there is no advice
 	}

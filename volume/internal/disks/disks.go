@@ -309,7 +309,8 @@ func (m *Manager) List() []wire.Disk {
 		if slices.ContainsFunc(given, func(g *roster.Entry) bool { return g.Path == e.Path }) {
 			reason = "another disk has taken its path, and is listed too. disk.forget gives up only the missing disk"
 		}
-		all = append(all, wire.Disk{Dir: e.Path, State: string(disk.Missing), Reason: reason, Use: wire.DiskRemoved, Mount: e.Mount, OldState: e.OldState})
+		all = append(all, wire.Disk{Dir: e.Path, State: string(disk.Missing), Reason: reason, Use: wire.DiskRemoved, Mount: e.Mount, OldState: e.OldState,
+			Drives: e.Drives})
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package disks
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -88,6 +89,7 @@ func (s *bay) load() loaded {
 func (s *bay) loadOnce() (l loaded) {
 	var own atomic.Pointer[anchor]
 	fsys := disk.NewFS(s.m.raw, s.watch, func() error { return own.Load().check(s.m.raw, s.path) })
+	fsys.Mount = disk.MountOf(s.path)
 	s.fs.Store(fsys)
 	s.displaced.Store(false)
 	l.listing, l.err = s.m.store.OpenDirectory(s.n, s.files(), false)
@@ -174,7 +176,7 @@ func (s *bay) admitLate(l loaded) {
 	}
 	m.node.Log.Info("a disk is in service", "directory", s.path, "volumes", len(m.node.Store.In(s.path)), "readOnly", l.readOnly != nil)
 	found := roster.Look(s.fs.Load(), s.path)
-	m.change(func() { s.entry.Mount = found.Mount })
+	m.change(func() { s.entry.Mount, s.entry.Drives = found.Mount, cmp.Or(found.Drives, s.entry.Drives) })
 	s.noteOldState(found)
 	m.store.CheckSpace()
 	m.save()

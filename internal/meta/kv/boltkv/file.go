@@ -109,7 +109,7 @@ func openBoltOr(path string, opts bbolt.Options, instead func(*file) (*os.File, 
 		err != nil && strings.HasPrefix(err.Error(), "file size too small"):
 		return nil, f.damaged(fmt.Sprintf("its first pages can't be read (%v)", err))
 	case err != nil:
-		return nil, fmt.Errorf("open %s: %w", path, err)
+		return nil, fmt.Errorf("open %s: %w", path, vfs.ExplainMapping(err))
 	}
 	// The process that held the lock may have replaced the file by a copy.
 	opened, err := f.raw.Stat()

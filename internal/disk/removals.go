@@ -1,0 +1,129 @@
+package disk
+
+import (
+	"io/fs"
+	"path"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"weed/internal/disk/vfs"
+)
+
+const (
+	// leastRemoval is the size from which a removed file is followed. The space of a smaller file is lost among other changes.
+	leastRemoval = 1 << 20
+	// freeingTime is how long a file system may take to free a file. btrfs does it with its next commit, by default within 30 seconds.
+	freeingTime = 45 * time.Second
+	// removalMemory is how long a file is followed. Vacuums are then tried again.
+	removalMemory = 12 * time.Hour
+	// Unfreed files matter from mostUnfreed on, or from one part in unfreedShare of the free space.
+	mostUnfreed, unfreedShare = 1 << 30, 8
+	mostRemovals              = mostUnfreed / leastRemoval
+)
+
+// removals finds out whether the files that a directory removes give their space back. They don't while a snapshot holds them, and each
+// vacuum then takes more space than it frees.
+//
+// The measure is the foreign space: what is used of the disk, less the directory's own files. Own writes do not change it. It grows by the
+// size of a removed file until the file system has freed that file.
+type removals struct {
+	ownBytes atomic.Int64 // written less removed. The files only grow at their ends
+
+	mu      sync.Mutex
+	pending []removal
+}
+
+type removal struct {
+	file           fs.FileInfo
+	bytes, foreign int64 // foreign is as of the moment before
+	at             time.Time
+}
+
+// mayHaveSnapshots is false for the file systems on which only a hard link keeps a removed file. There the writes of other programs can't
+// pass for a snapshot.
+func (m Mount) mayHaveSnapshots() bool {
+	return !m.IsVolatile() && !slices.Contains([]string{"ext2", "ext3", "ext4", "xfs"}, m.Type)
+}
+
+// removing runs a call that removes a file, or that replaces it.
+func (f *FS) removing(name string, call func() error) error {
+	const blockBytes = 512
+	info, err := f.inner.Stat(name)
+	if err != nil || !info.Mode().IsRegular() {
+		return call()
+	}
+	var before vfs.Usage
+	r := removal{file: info, bytes: info.Size(), at: time.Now()}
+	if st, ok := info.Sys().(*syscall.Stat_t); ok && (st.Nlink > 1 || f.Mount.mayHaveSnapshots()) {
+		if r.bytes = min(r.bytes, st.Blocks*blockBytes); r.bytes >= leastRemoval {
+			before, _ = f.inner.Usage(path.Dir(name)) // without it the file is not followed
+			r.foreign = usedBytes(before) - f.removals.ownBytes.Load()
+		}
+	}
+	if err := call(); err != nil {
+		return err
+	}
+	if f.removals.ownBytes.Add(-r.bytes); before.TotalBytes > 0 {
+		f.removals.follow(r)
+	}
+	return nil
+}
+
+// Unfreed returns the size of the removed files whose space has not come back, or 0 if that is too little to matter. lasts says that
+// the file system has had the time to free so much.
+func (f *FS) Unfreed(u vfs.Usage) (bytes uint64, lasts bool) {
+	return f.removals.unfreed(u, time.Now())
+}
+
+func usedBytes(u vfs.Usage) int64 { return int64(u.TotalBytes - u.FreeBytes - u.WithheldBytes) }
+
+func (all *removals) follow(r removal) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if len(all.pending) < mostRemovals { // so many matter in any case
+		all.pending = append(all.pending, r)
+	}
+}
+
+// measure returns the usage of the disk, and forgets the files whose space is back.
+func (all *removals) measure(usage func() (vfs.Usage, error)) (vfs.Usage, error) {
+	began, own := time.Now(), all.ownBytes.Load()
+	u, err := usage()
+	if err != nil || u.TotalBytes == 0 {
+		return u, err
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	// The lesser figure counts, so that a write or a removal during the call does not look like space that has come back.
+	foreign := usedBytes(u) - min(own, all.ownBytes.Load())
+	all.pending = slices.DeleteFunc(all.pending, func(r removal) bool {
+		enough := r.bytes / 8 // a compressed file gives back only a part of its size
+		if began.Sub(r.at) >= freeingTime {
+			enough = r.bytes / 2 // over hours, other programs free some space too
+		}
+		return r.foreign+r.bytes-foreign >= enough || began.Sub(r.at) >= removalMemory
+	})
+	return u, nil
+}
+
+func (all *removals) unfreed(u vfs.Usage, now time.Time) (bytes uint64, lasts bool) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	var lasting uint64
+	for i := range all.pending {
+		r := &all.pending[i]
+		if vfs.IsAbandoned(r.file) { // a slow download keeps one old log, and other vacuums would still free space
+			r.at = now
+		} else if bytes += uint64(r.bytes); now.Sub(r.at) >= freeingTime {
+			lasting += uint64(r.bytes)
+		}
+	}
+	matters := min(u.FreeBytes/unfreedShare+1, mostUnfreed)
+	if bytes < matters {
+		return 0, false
+	}
+	return bytes, lasting >= matters
+}

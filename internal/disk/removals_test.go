@@ -1,0 +1,128 @@
+package disk
+
+import (
+	"crypto/rand"
+	"errors"
+	"os"
+	"path/filepath"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"weed/internal/disk/vfs"
+)
+
+const logBytes = 2 << 20
+
+// playedDisk has real files, and a usage that the test sets.
+type playedDisk struct {
+	vfs.FS
+	t         *testing.T
+	files     *FS
+	dir       string
+	freeBytes uint64
+}
+
+func newPlayedDisk(t *testing.T, kind string, freeBytes uint64) *playedDisk {
+	t.Helper()
+	d := &playedDisk{FS: vfs.OS, t: t, dir: t.TempDir(), freeBytes: freeBytes}
+	d.files = NewFS(d, NewWatch(Config{}), func() error { return nil })
+	d.files.Mount.Type = kind
+	return d
+}
+
+func (d *playedDisk) Usage(string) (vfs.Usage, error) {
+	return vfs.Usage{TotalBytes: 1 << 40, FreeBytes: d.freeBytes}, nil
+}
+
+func (d *playedDisk) must(err error) {
+	d.t.Helper()
+	if err != nil {
+		d.t.Fatal(err)
+	}
+}
+
+func (d *playedDisk) write(name string) (path string) {
+	path, noise := filepath.Join(d.dir, name), make([]byte, logBytes)
+	rand.Read(noise)
+	f, err := d.files.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600)
+	d.must(err)
+	_, err = f.WriteAt(noise, 0)
+	d.must(errors.Join(err, f.Close()))
+	d.freeBytes -= logBytes
+	return path
+}
+
+// vacuum replaces a log, and frees nothing.
+func (d *playedDisk) vacuum() { d.must(d.files.Rename(d.write("1.cpd"), d.write("1.dat"))) }
+
+func (d *playedDisk) want(bytes uint64, lasts bool) {
+	d.t.Helper()
+	u, err := d.files.Usage(d.dir)
+	if got, gotLasts := d.files.Unfreed(u); err != nil || got != bytes || gotLasts != lasts {
+		d.t.Errorf("%d bytes are unfreed, and lasts is %v (%v); want %d and %v", got, gotLasts, err, bytes, lasts)
+	}
+}
+
+func TestUnfreedSpace(t *testing.T) {
+	for name, story := range map[string]func(*playedDisk){
+		"a snapshot until it is deleted": func(d *playedDisk) {
+			d.want(logBytes, false)
+			time.Sleep(freeingTime)
+			d.freeBytes += logBytes / 4 // by another program
+			d.want(logBytes, true)
+			d.freeBytes += logBytes
+		},
+		"a snapshot until the next try": func(d *playedDisk) {
+			time.Sleep(removalMemory - time.Second)
+			d.want(logBytes, true)
+			time.Sleep(time.Second)
+		},
+		"own writes take the freed space": func(d *playedDisk) {
+			d.freeBytes += logBytes
+			d.write("2.dat")
+		},
+		"a newer file is freed": func(d *playedDisk) {
+			d.must(d.files.Remove(d.write("2.dat")))
+			d.freeBytes += logBytes
+			d.want(logBytes, false)
+			d.freeBytes += logBytes
+		},
+		"a compressed file": func(d *playedDisk) { d.freeBytes += logBytes / 5 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := newPlayedDisk(t, "btrfs", 6*logBytes)
+				d.vacuum()
+				story(d)
+				d.want(0, false)
+			})
+		})
+	}
+}
+
+func TestLittleUnfreedSpaceStopsNothing(t *testing.T) {
+	d := newPlayedDisk(t, "zfs", 12*logBytes)
+	d.vacuum()
+	d.want(0, false)
+}
+
+func TestOnlyHardLinksKeepFilesOfExt4(t *testing.T) {
+	d := newPlayedDisk(t, "ext4", 6*logBytes)
+	d.vacuum() // another program has taken the space
+	d.want(0, false)
+	log := d.write("2.dat")
+	d.must(errors.Join(os.Link(log, log+".saved"), d.files.Remove(log)))
+	d.want(logBytes, false)
+}
+
+func TestDownloadOfAnOldLogIsNoSnapshot(t *testing.T) {
+	d := newPlayedDisk(t, "btrfs", 6*logBytes)
+	log := d.write("1.dat")
+	read, err := d.files.OpenFile(log, os.O_RDONLY, 0)
+	d.must(errors.Join(err, d.files.Remove(log)))
+	vfs.Abandon(read)
+	d.want(0, false)
+	runtime.KeepAlive(read)
+}
