@@ -55,7 +55,7 @@ var copyCommands = []Spec{
 	},
 	{
 		Name: "server.drain", Args: "server", Short: "Move everything off a volume server, so that you can remove it.",
-		Long: "The server gets no new data meanwhile. If you interrupt the command, the drain continues.\n" +
+		Long: "The server gets no new data meanwhile. The drain continues if you interrupt the command, or if the leader changes.\n" +
 			"The drain is refused if the other servers have too little free space, and pauses if that happens later. Shards move too,\n" +
 			"and each needs a server without another shard of its volume.",
 		Example: "server.drain 127.0.0.1:8083", Complete: completeServers,

@@ -22,6 +22,7 @@ type playedDisk struct {
 	files     *FS
 	dir       string
 	freeBytes uint64
+	pass      func(time.Duration) // lets fake time pass
 }
 
 func newPlayedDisk(t *testing.T, kind string, freeBytes uint64) *playedDisk {
@@ -69,15 +70,15 @@ func TestUnfreedSpace(t *testing.T) {
 	for name, story := range map[string]func(*playedDisk){
 		"a snapshot until it is deleted": func(d *playedDisk) {
 			d.want(logBytes, false)
-			time.Sleep(freeingTime)
+			d.pass(freeingTime)
 			d.freeBytes += logBytes / 4 // by another program
 			d.want(logBytes, true)
 			d.freeBytes += logBytes
 		},
 		"a snapshot until the next try": func(d *playedDisk) {
-			time.Sleep(removalMemory - time.Second)
+			d.pass(removalMemory - time.Second)
 			d.want(logBytes, true)
-			time.Sleep(time.Second)
+			d.pass(time.Second)
 		},
 		"own writes take the freed space": func(d *playedDisk) {
 			d.freeBytes += logBytes
@@ -94,6 +95,7 @@ func TestUnfreedSpace(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := newPlayedDisk(t, "btrfs", 6*logBytes)
+				d.pass = func(span time.Duration) { time.Sleep(span) }
 				d.vacuum()
 				story(d)
 				d.want(0, false)

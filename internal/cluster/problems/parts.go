@@ -16,7 +16,7 @@ type SpacePart struct {
 	Name    string `json:"name"`
 	Title   string `json:"title"`
 	Bytes   uint64 `json:"bytes"`
-	Returns string `json:"returns,omitempty"` // when the space comes back
+	Returns string `json:"returns,omitempty"` // what the part is, and when its space comes back
 	Command string `json:"command,omitempty"` // that hastens it
 }
 
@@ -45,7 +45,7 @@ func partsOf(o *wire.Overview, servers []model.Server) []SpacePart {
 		{Name: PartMetadata, Title: "Metadata", Bytes: p.Metadata, Returns: "Names, indexes and small objects. New entries reuse their space."},
 		{Name: PartReserve, Title: "Reserve", Bytes: p.Reserve, Returns: "It stays free for vacuums, repairs, the metadata and root."},
 		{Name: PartOther, Title: "Other files", Bytes: p.Other, Returns: "Other programs, snapshots, the masters, and unfinished work."},
-		{Name: PartFree, Title: "Free", Bytes: p.Free},
+		{Name: PartFree, Title: "Free", Bytes: p.Free, Returns: "New data also needs its redundancy, and a larger reserve."},
 	}
 }
 
@@ -57,7 +57,7 @@ func unencodedPart(bytes uint64, stored *wire.Stored) SpacePart {
 	if bytes == 0 {
 		return part
 	}
-	part.Returns = fmt.Sprintf("These copies go when their volume is full, or has had no write for %s.", amount.Age(time.Duration(stored.EncodeAfterSeconds)*time.Second))
+	part.Returns = fmt.Sprintf("These copies go when their volume is full, or idle for %s.", amount.Age(time.Duration(stored.EncodeAfterSeconds)*time.Second))
 	if encodingPolicy.MatchString(stored.WaitingPolicy) {
 		part.Returns += " The command encodes the largest of these volumes now."
 		part.Command = fmt.Sprintf("weed shell -c 'erasure.set -volumeId=%d %s'", stored.Waiting, stored.WaitingPolicy)
@@ -75,7 +75,7 @@ func garbagePart(bytes uint64, o *wire.Overview) SpacePart {
 	case slices.ContainsFunc(o.Servers, hasSnapshots):
 		part.Returns = "It comes back when the snapshots of its disks are deleted."
 	default:
-		part.Returns = fmt.Sprintf("It comes back when it is %.3g %% of a volume, later on a busy disk, and sooner on a full disk.", 100*o.GarbageThreshold)
+		part.Returns = fmt.Sprintf("It comes back when it is %.3g %% of a volume. A busy disk waits longer, unless it is short of space.", 100*o.GarbageThreshold)
 		part.Command = "weed shell -c 'volume.vacuum -garbageThreshold=0.01'"
 	}
 	return part

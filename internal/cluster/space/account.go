@@ -84,7 +84,13 @@ func finalSpare(d *wire.Disk, limitBytes uint64, encodes bool) int64 {
 		return spareOf(d)
 	}
 	volume := bounded(min(limitBytes, d.TotalBytes/volumesPerDisk))
-	return min(spareOf(d), bounded(d.CopyBytes)-volume-volume/2)
+	final := WorkOf(d) - volume - volume/2
+	// On a disk that other programs have nearly filled, no volume gets so large. Today's reserve covers the largest volume, and each new
+	// byte adds at most one and a half to it.
+	if reserve := WorkOf(d) - spareOf(d); WorkOf(d) > reserve+reserve/2 {
+		final = max(final, (WorkOf(d)-reserve-reserve/2)*2/5)
+	}
+	return min(spareOf(d), final)
 }
 
 // Has reports whether a server is in the account.

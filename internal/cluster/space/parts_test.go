@@ -25,3 +25,12 @@ func TestPartsAddUpToTheDisks(t *testing.T) {
 		}
 	}
 }
+
+func TestLaptopWithLittleFreeSpaceTakesData(t *testing.T) {
+	const gb = 1 << 30
+	for free, want := range map[uint64]int64{400: 355, 41: 14} {
+		if got := finalSpare(&wire.Disk{TotalBytes: 500 * gb, CopyBytes: free * gb, SpareBytes: (free - 4) * gb}, 30*gb, true); got != want*gb {
+			t.Errorf("with %d GB free, %d GB are spare, want %d", free, got/gb, want)
+		}
+	}
+}

@@ -80,6 +80,9 @@ func Main(m *testing.M) {
 // raceServers says that weed is built with the race detector, as "make chaos-race" asks.
 var raceServers = os.Getenv("WEED_RACE_SERVERS") != ""
 
+// builtVariable passes the binary to the tests that run in a process of their own, which saves a link for each.
+const builtVariable = "WEEDTEST_BUILT"
+
 // Binary returns the path of weed, which the first call builds from the source under test.
 func Binary(t testing.TB) string {
 	t.Helper()
@@ -87,6 +90,9 @@ func Binary(t testing.TB) string {
 		t.Fatal("the package's TestMain does not call testcluster.Main")
 	}
 	binary.once.Do(func() {
+		if binary.path = os.Getenv(builtVariable); binary.path != "" {
+			return
+		}
 		binary.path = filepath.Join(binary.dir, "weed")
 		command := exec.Command("go", "build", "-buildvcs=false", "-o", binary.path, "weed/cmd/weed")
 		command.Env = append(os.Environ(), "CGO_ENABLED=0") // as it is released
@@ -95,6 +101,8 @@ func Binary(t testing.TB) string {
 		}
 		if out, err := command.CombinedOutput(); err != nil {
 			binary.err = fmt.Errorf("build weed: %w\n%s", err, out)
+		} else {
+			binary.err = os.Setenv(builtVariable, binary.path)
 		}
 	})
 	if binary.err != nil {
