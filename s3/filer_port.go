@@ -24,6 +24,7 @@ func (s *Server) withFiler(own httpx.Config) httpx.Config {
 	shared := own
 	shared.Handler = func(ctx *fasthttp.RequestCtx) {
 		if forFiler(ctx) {
+			httpx.Untimed(ctx)
 			s.filer.Handle(ctx)
 		} else {
 			own.Handler(ctx)

@@ -7,6 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
+
+	"weed/internal/http/httpx"
+	"weed/s3/request"
 )
 
 // metrics are the figures of /metrics, besides those of the filer below.
@@ -55,6 +58,18 @@ var (
 	bucketRequestsDesc = prometheus.NewDesc("weed_s3_bucket_requests_total", "Requests served, by bucket.", []string{"bucket"}, nil)
 	bucketBytesDesc    = prometheus.NewDesc("weed_s3_bucket_bytes_total", "Declared bytes of successful requests and their responses.", []string{"bucket", "direction"}, nil)
 )
+
+// countTraffic leaves out the listings and settings that the console and the shell read: an open page would look like load.
+// Only a connection that has proved the cluster's secret is the store's own. A server error always counts, because an alert watches those.
+func (c *exchange) countTraffic() {
+	status := c.http.Response.StatusCode()
+	if c.Op != request.GetObject && httpx.IsRead(c.http) && status < fasthttp.StatusInternalServerError && httpx.Trusted(c.http) {
+		httpx.Untimed(c.http)
+		return
+	}
+	c.server.metrics.count(c.Method, status)
+	c.counts.count(c.http)
+}
 
 var methods = [5]string{"get", "head", "put", "post", "delete"}
 

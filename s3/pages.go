@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/store"
+	"weed/internal/http/httpx"
 	"weed/s3/access"
 )
 
@@ -45,6 +46,7 @@ func (s *Server) servePage(ctx *fasthttp.RequestCtx) bool {
 	if page == nil || !ctx.IsGet() && !ctx.IsHead() || bytes.HasPrefix(h.Peek(fasthttp.HeaderAuthorization), []byte("AWS")) {
 		return false
 	}
+	httpx.Untimed(ctx)
 	page(s, ctx)
 	return true
 }

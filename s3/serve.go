@@ -95,8 +95,7 @@ func (c *exchange) finish(err error) {
 		c.describe(err)
 	}
 	c.noteOutcome(c.http.Response.StatusCode(), err)
-	c.server.metrics.count(c.Method, c.http.Response.StatusCode())
-	c.counts.count(c.http)
+	c.countTraffic()
 }
 
 func (c *exchange) release() {

@@ -44,6 +44,7 @@ type exchange struct {
 	names   []string // see Concerns
 	trace   string   // see Trace
 	hasForm bool     // ReadForm has read the body
+	untimed bool     // see Untimed
 }
 
 func exchangeOf(ctx *fasthttp.RequestCtx) *exchange {

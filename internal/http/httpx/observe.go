@@ -33,6 +33,9 @@ func Trace(ctx *fasthttp.RequestCtx) string {
 	return e.trace
 }
 
+// Untimed keeps a request out of weed_request_seconds. A slow request is still logged.
+func Untimed(ctx *fasthttp.RequestCtx) { exchangeOf(ctx).untimed = true }
+
 // observe measures a request whose response is ready to be sent.
 func (s *Server) observe(ctx *fasthttp.RequestCtx) {
 	c, ok := connOf(ctx.Conn())
@@ -67,9 +70,11 @@ func newObserver(server string, registry *prometheus.Registry) *observer {
 
 // observe ends a request. One that is quick, and goes to no other server, gets no id: nothing could be found by it.
 func (o *observer) observe(ctx *fasthttp.RequestCtx, took time.Duration, log *slog.Logger) {
-	if IsRead(ctx) {
+	switch {
+	case exchangeOf(ctx).untimed:
+	case IsRead(ctx):
 		o.reads.Observe(took.Seconds())
-	} else {
+	default:
 		o.writes.Observe(took.Seconds())
 	}
 	if took < slow && exchangeOf(ctx).trace == "" && len(ctx.Request.Header.Peek(trace.Header)) == 0 {
