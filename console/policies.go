@@ -24,6 +24,12 @@ func showPolicies(v *visit) error {
 		}
 	}
 	name, document := field{Name: "name", Label: "Name", Required: true}, field{Name: "document", Label: "Policy", Lines: 12}
+	if v.param("do") == "template" {
+		name.Value, document.Value, err = chosenTemplate(v)
+		if slices.ContainsFunc(policies, func(p keyring.Entry) bool { return p.Name == name.Value }) {
+			name.Value = "" // saving would replace that policy
+		}
+	}
 	var rows [][]cell
 	for _, p := range policies {
 		title := p.Name
@@ -32,18 +38,21 @@ func showPolicies(v *visit) error {
 		}
 		rows = append(rows, []cell{{Text: title}, listCell(holders[p.Name]),
 			{Buttons: []button{{Text: "Edit", Link: link("policies", "edit", p.Name)}, actionButton("Delete", "dropPolicy", p.Name)}}})
-		if p.Name == v.param("edit") {
+		if p.Name == v.param("edit") && v.param("do") != "template" {
 			name.Value, document.Value = p.Name, indented(p.Document)
 		}
 	}
 	v.tabulate("policy document", rows, "Name", "Attached to", "Manage")
 	v.Table.Empty = "There are no policies here. A policy gives finer rights than a list of actions, and can deny."
-	v.Panels = []panel{v.refill(panel{Name: "policy", Title: "Create or change a policy", Button: "Save", Fields: []field{name, document},
+	v.Panels = []panel{templatePanel(v), v.refill(panel{Name: "policy", Title: "Create or change a policy", Button: "Save", Fields: []field{name, document},
 		Help: "A policy in IAM's format, as JSON. Attach it under Users or Groups."})}
-	return nil
+	return err
 }
 
 func saveUserPolicy(v *visit) error {
+	if v.param("do") == "template" {
+		return showPolicies(v)
+	}
 	records, err := v.records()
 	if err != nil {
 		return err
