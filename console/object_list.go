@@ -55,6 +55,9 @@ func showObjects(p *place) error {
 	list, deleted := p.listFolder, p.param("deleted")
 	if deleted != "" {
 		list, p.Tools = p.listWithDeleted, []button{{Text: "Hide deleted", Link: folderLink(p.bucket, prefix)}}
+		if prefix != "" {
+			p.Tools = append(p.Tools, p.restoreButton(prefix))
+		}
 	} else if state, err := p.s3.Versioning(p.asking, p.bucket); state != "" || gateway.HasStatus(err, http.StatusForbidden) {
 		p.Tools = []button{{Text: "Show deleted", Link: link("objects", "bucket", p.bucket, "prefix", prefix, "deleted", "yes")}}
 	}
@@ -147,6 +150,8 @@ func changeObjects(p *place) error {
 			return err
 		}
 		return p.done(folderLink(p.bucket, key), notice{Text: "The folder was created."})
+	case "restore":
+		return restoreFolder(p)
 	case "download":
 		return downloadSelection(p)
 	case "delete":

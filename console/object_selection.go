@@ -31,7 +31,7 @@ func (c *Console) reserveSelection() (release func(), err error) {
 	release = func() { c.selections.Add(-1) }
 	if c.selections.Add(1) > maxSelections {
 		release()
-		return nil, &refusal{http.StatusTooManyRequests, "Too many archives and deletions are in progress. Try again in a moment."}
+		return nil, &refusal{http.StatusTooManyRequests, "Too many archives, deletions and restores are in progress. Try again in a moment."}
 	}
 	return release, nil
 }

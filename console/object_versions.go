@@ -162,7 +162,9 @@ func (p *place) listWithDeleted(prefix, text string) (rows [][]cell, next string
 			return nil, "", err
 		}
 		for _, folder := range page.Folders {
-			rows = append(rows, folderRow(folder, link("objects", "bucket", p.bucket, "prefix", folder, "deleted", "yes")))
+			row := folderRow(folder, link("objects", "bucket", p.bucket, "prefix", folder, "deleted", "yes"))
+			row[1].Buttons = []button{p.restoreButton(folder)}
+			rows = append(rows, row)
 		}
 		for _, v := range page.Versions {
 			if !v.IsLatest {

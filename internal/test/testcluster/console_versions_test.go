@@ -146,3 +146,42 @@ func TestConsoleEvents(t *testing.T) {
 	}
 	s.submit(targets(page, "Remove")[0], "sends no events", "do", "events")
 }
+
+func TestConsoleRestoresFolder(t *testing.T) {
+	s := startConsoleStore(t)
+	const list = "/ui/objects?bucket=films"
+	has := func(status int, keys ...string) {
+		t.Helper()
+		for _, key := range keys {
+			s.want(status, s.get("/ui/data?"+formOf("bucket", "films", "key", key)))
+		}
+	}
+	s.submit("/ui/buckets", "was created", "name", "films")
+	s.submit("/ui/settings?bucket=films", "Suspend versioning", "do", "versioning", "state", "Enabled")
+	for _, key := range []string{"<d>/<a>", "<d>/sub/b", "<d>2"} {
+		s.want(201, s.put("films", key, "content"))
+	}
+	key := s.createKey("writer", "Read and write", "films")
+	writer := logInAt(t, s.m, key.AccessKey, key.Secret)
+	s.confirm(list, "only hidden", "Deleted 3", "do", "delete", "pick", "folder:<d>")
+	restore := targets(waitShown(t, s.m, list+"&deleted=yes", "Restore folder", writer.cookie), "Restore folder")[0]
+	s.want(201, s.put("films", "<d>/new", "content"))
+
+	page := s.submit(restore, "Restore 2 objects?", "do", "restore")
+	if !strings.Contains(page, "This hides 1 object") || strings.Contains(page, "<d>") {
+		t.Error(page)
+	}
+	moment := regexp.MustCompile(`\d+-\d+-\d+ [\d:]+\.\d+`)
+	at := moment.FindString(page)
+	writer.submit(restore, "needs the right Admin", "do", "restore", "time", at, "previewed", at)
+	s.submit(restore, "Restore 0 objects?", "do", "restore", "time", "2001-01-01 00:00:00", "previewed", at)
+	s.submit(restore, "Give a time", "do", "restore", "time", "noon")
+	has(404, "<d>/<a>")
+	has(200, "<d>/new")
+
+	undo := moment.FindString(s.submit(restore, "Restored 2 objects", "do", "restore", "time", at, "previewed", at))
+	has(200, "<d>/<a>", "<d>/sub/b")
+	has(404, "<d>2", "<d>/new")
+	s.submit(restore, "Restored 1 object", "do", "restore", "time", undo, "previewed", undo)
+	has(200, "<d>/new")
+}
