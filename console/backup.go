@@ -7,11 +7,10 @@ import (
 	"weed/internal/wire"
 )
 
-// showBackup says how old the last good point is.
-func (v *clusterVisit) showBackup(b wire.BackupStatus, now time.Time) {
-	shown := fact{"Last backup", "none", "weed backup -all saves the whole store."}
-	if b.Time != 0 {
-		shown = fact{"Last backup", problems.BackupAge(b, now), time.Unix(b.Time, 0).UTC().Format(time.DateTime) + " UTC"}
+// backupFact says how old the last good point is.
+func backupFact(b wire.BackupStatus, now time.Time) fact {
+	if b.Time == 0 {
+		return fact{Name: "Last backup", Value: "none"}
 	}
-	v.Cluster = append(v.Cluster, shown)
+	return fact{"Last backup", problems.BackupAge(b, now), moment(time.Unix(b.Time, 0)).Text}
 }

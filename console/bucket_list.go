@@ -93,6 +93,9 @@ func showBuckets(v *visit) error {
 		rows = append(rows, append(row, moment(b.CreationDate)))
 	}
 	v.tabulate("bucket", rows, heads...)
+	if total := v.sizes.total(); v.Admin && total != "" {
+		v.Table.Caption += ". The store has " + total + "."
+	}
 	// Each bucket costs requests, so only the visible rows get their access and features, and those columns can't be sorted.
 	v.Table.Heads[1].Link, v.Table.Heads[2].Link, v.Table.Empty = "", "", "There are no buckets here."
 	mirrors := mirrorsOf(v)

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
@@ -23,10 +24,11 @@ type bucketSizes struct {
 
 // A census is one count of the buckets of a filer. Another filer may have another store.
 type census struct {
+	at       time.Time
 	filer    string
 	buckets  map[string]bucketSize
 	unlisted map[string]wire.UnlistedCount // by bucket; an older filer counts none
-	listed   bool                          // false if the buckets could not be listed
+	complete bool                          // all buckets are counted
 }
 
 type bucketSize wire.BucketSize
@@ -60,6 +62,19 @@ func (s *bucketSizes) of(address, bucket string) (b bucketSize, ok bool) {
 	return b, ok
 }
 
+// total says how many objects all buckets had at the last count. It returns "" without a count.
+func (s *bucketSizes) total() string {
+	last := s.last.Load()
+	if last == nil || len(last.buckets) == 0 {
+		return ""
+	}
+	sum := bucketSize{More: !last.complete}
+	for _, b := range last.buckets {
+		sum.Objects, sum.More = sum.Objects+b.Objects, sum.More || b.More
+	}
+	return sum.qualify(cell{Text: amount.Of(sum.Objects, "object")}).Text
+}
+
 // unlistedOf returns the sizes of a bucket's old versions and open uploads at the last count. The cells are empty without a count.
 func (s *bucketSizes) unlistedOf(address, bucket string) (versions, uploads cell) {
 	if last := s.last.Load(); last != nil && last.filer == address {
@@ -82,6 +97,7 @@ func (c *Console) recordBuckets() {
 		}
 		begun := time.Now()
 		counted := c.sizes.count(c.ctx)
+		counted.at = begun
 		c.sizes.last.Store(&counted)
 		if !begun.Before(due) {
 			for name, b := range counted.buckets {
@@ -116,7 +132,6 @@ func (c *Console) countBuckets(ctx context.Context) census {
 	}
 	defer func() { _ = f.Close() }()
 	buckets, err := bucketsOf(ctx, f)
-	counted.listed = err == nil
 	for i := range buckets {
 		if sum, err := f.BucketSize(ctx, buckets[i].Name()); err == nil {
 			counted.buckets[buckets[i].Name()] = bucketSize(sum)
@@ -125,5 +140,6 @@ func (c *Console) countBuckets(ctx context.Context) census {
 			counted.unlisted[buckets[i].Name()] = sum
 		}
 	}
+	counted.complete = err == nil && len(counted.buckets) == len(buckets) && len(buckets) < maxEntries
 	return counted
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 	"strings"
-	"time"
 
 	"weed/client"
 	"weed/client/filer"
@@ -99,9 +98,9 @@ func (v *fileVisit) drawBucket(address, name string) {
 	if !ok {
 		return
 	}
-	all := v.history.until(subject{"bucket", name}, c.sample(time.Now()))
+	all := v.history.until(subject{"bucket", name}, c.sample(v.sizes.last.Load().at))
 	v.Charts = []chart{
-		draw("Size of current objects", all, func(s sample) cell { return c.qualify(size(s.bytes)) }),
-		draw("Objects", all, func(s sample) cell { return c.qualify(number(s.blobs)) }),
+		draw("Size of current objects", inBytes, all, func(s sample) cell { return c.qualify(size(s.bytes)) }),
+		draw("Objects", inNumbers, all, func(s sample) cell { return c.qualify(number(s.blobs)) }),
 	}
 }

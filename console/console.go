@@ -60,6 +60,7 @@ type Console struct {
 	tokens   webid.Verifier
 	jobs     jobs
 	history  history
+	progress progress
 	tails    tails
 	sizes    bucketSizes
 	key      atomic.Pointer[serverKey] // nil until an administrator gives one
@@ -82,6 +83,7 @@ func Start(ctx context.Context, cfg Config) *Console {
 	c.overview.fetch, c.volumes.fetch = cfg.Client.Overview, c.fetchVolumes
 	c.sizes.wanted, c.sizes.count = make(chan struct{}, 1), c.countBuckets
 	c.work.Go(c.record)
+	c.work.Go(c.watch)
 	c.work.Go(c.recordBuckets)
 	return c
 }

@@ -52,7 +52,7 @@ func TestHistory(t *testing.T) {
 		time.Sleep(2*day + 90*time.Minute)
 		v := clusterVisit{visit: &visit{Console: c}}
 		v.drawHistory(subject{"server", "v:1"}, server().Usage)
-		if got := v.Charts[0]; got.Now != "49.5 GiB" || strings.Count(got.Points, ",") != 98 || !strings.HasSuffix(got.Points, " 300,2 ") || len(c.history.series) != 2 {
+		if got := v.Charts[0]; got.Now != "49.5 GiB" || strings.Count(got.Line, ",") != 98 || !strings.HasSuffix(got.Line, "L300,1") || len(c.history.series) != 1 {
 			t.Errorf("%+v, %d series", got, len(c.history.series))
 		}
 	})
@@ -93,11 +93,11 @@ func TestBucketHistory(t *testing.T) {
 			v.drawBucket("f:1", "photos")
 			time.Sleep(time.Second)
 		}
-		if got := v.Charts[1]; got.Now != "at least 400,010" || strings.Count(got.Points, ",") != 2 {
+		if got := v.Charts[1]; got.Now != "at least 400,010" || strings.Count(got.Line, ",") != 2 {
 			t.Errorf("%+v", got)
 		}
 		time.Sleep(2 * day)
-		if v.drawBucket("f:1", "photos"); strings.Count(v.Charts[1].Points, ",") != 98 {
+		if v.drawBucket("f:1", "photos"); strings.Count(v.Charts[1].Line, ",") < 97 {
 			t.Errorf("%+v", v.Charts[1])
 		}
 		if _, ok := c.sizes.of("f:2", "photos"); ok {

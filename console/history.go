@@ -4,9 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -16,7 +14,7 @@ import (
 const (
 	day         = 24 * time.Hour
 	sampleEvery = 15 * time.Minute
-	// maxSeries bounds the history to some 30 MB. The cluster, collections and servers come before volumes.
+	// maxSeries bounds the history to some 30 MB. Collections and servers come before volumes.
 	maxSeries = 8000
 )
 
@@ -93,7 +91,6 @@ func (c *Console) takeSamples(now time.Time) {
 		return
 	}
 	c.history.forget(now)
-	c.history.add(subject{}, sampleOf(total(&o), now))
 	for name, u := range o.Collections {
 		c.history.add(subject{"collection", name}, sampleOf(u, now))
 	}
@@ -108,49 +105,27 @@ func (c *Console) takeSamples(now time.Time) {
 	}
 }
 
-// A chart is a line in a box of 300 by 60, which begins at 0.
-type chart struct{ Name, Now, Note, Points string }
-
 func (v *clusterVisit) drawHistory(of subject, u wire.Usage) {
 	all := v.history.until(of, sampleOf(u, time.Now()))
+	copies := "one copy"
+	if of.page == "server" {
+		copies = "its volumes"
+	}
 	v.Charts = []chart{
-		draw("Size", all, func(s sample) cell { return size(s.bytes) }),
-		draw("Blobs", all, func(s sample) cell { return number(s.blobs) }),
-		draw("Garbage", all, func(s sample) cell { return size(s.garbageBytes) }),
+		draw("Size of "+copies, inBytes, all, func(s sample) cell { return size(s.bytes) }),
+		draw("Blobs", inNumbers, all, func(s sample) cell { return number(s.blobs) }),
+		draw("Garbage in "+copies, inBytes, all, func(s sample) cell { return size(s.garbageBytes) }),
 	}
 }
 
-func draw(name string, all []sample, value func(sample) cell) chart {
-	first, last := all[0], all[len(all)-1]
-	c := chart{Name: name, Now: value(last).Text, Note: "No history yet."}
-	if first.at >= last.at {
-		return c
-	}
-	points := make([]point, len(all))
+// draw leaves a gap where a sample is missing.
+func draw(name string, u unit, all []sample, value func(sample) cell) chart {
+	line := make([]point, len(all))
 	for i, s := range all {
-		points[i] = point{s.at, value(s).order}
+		at := time.Unix(s.at, 0)
+		line[i] = point{at, value(s).order, i > 0 && at.Sub(line[i-1].at) < 2*sampleEvery}
 	}
-	c.Points, c.Note = polyline(points), value(first).Text+" at "+moment(time.Unix(first.at, 0)).Text
+	c := chart{Name: name, Now: value(all[len(all)-1]).Text}
+	c.plot(u, line[0].at, line[len(line)-1].at, line, nil)
 	return c
-}
-
-type point struct {
-	at    int64
-	value float64
-}
-
-// polyline returns the Points of a chart, or "" if there is no line yet.
-func polyline(all []point) string {
-	if len(all) == 0 || all[0].at >= all[len(all)-1].at {
-		return ""
-	}
-	top := math.SmallestNonzeroFloat64
-	for _, p := range all {
-		top = max(top, p.value)
-	}
-	var text strings.Builder
-	for _, p := range all {
-		fmt.Fprintf(&text, "%d,%.0f ", 300*(p.at-all[0].at)/(all[len(all)-1].at-all[0].at), 58-56*p.value/top)
-	}
-	return text.String()
 }

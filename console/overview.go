@@ -9,7 +9,6 @@ import (
 
 	"weed/client"
 	"weed/internal/cluster/problems"
-	"weed/internal/text/amount"
 	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
@@ -24,11 +23,13 @@ func firstFindings(all []finding) []finding {
 	return all
 }
 
-func total(o *wire.Overview) (sum wire.Usage) {
-	for _, u := range o.Collections {
-		sum = wire.Usage{Volumes: sum.Volumes + u.Volumes, Blobs: sum.Blobs + u.Blobs, Bytes: sum.Bytes + u.Bytes, GarbageBytes: sum.GarbageBytes + u.GarbageBytes}
-	}
-	return sum
+// An overview answers four questions. The findings of its page and Safety say whether all is well.
+type overview struct {
+	Safety  []fact
+	Notes   []string
+	Space   spaceView
+	Traffic *trafficView // nil in a store without S3
+	Tasks   []task
 }
 
 // A clusterVisit is a visit to the pages about the state of the cluster: its servers, disks, volumes and collections.
@@ -51,16 +52,7 @@ func (v *clusterVisit) showOverview() error {
 	if err != nil {
 		return err
 	}
-	found := problems.Of(&masters, &o, time.Now())
-	servers := problems.Servers(&o)
-	var up, slots int
-	var garbage uint64
-	for i := range servers {
-		s := &servers[i]
-		if s.Role == wire.RoleVolume && s.DownSince == 0 {
-			up, slots, garbage = up+1, slots+s.FreeSlots, garbage+s.GarbageBytes
-		}
-	}
+	found, servers := withoutRunningRepair(problems.Of(&masters, &o, time.Now()), &o), problems.Servers(&o)
 	v.offerCopies(&o)
 	v.Findings = nil
 	for _, f := range problems.ByCause(found, append(problems.MasterServers(&masters, time.Now()), servers...)) {
@@ -70,35 +62,17 @@ func (v *clusterVisit) showOverview() error {
 	if len(v.Findings) == 0 {
 		v.Findings = []finding{{Level: good, What: "Everything is all right."}}
 	}
-	space, bar := capacityFact(&o)
-	v.Facts, v.Meter = []fact{space}, bar
-	if gateways := o.Running(wire.RoleGateway); len(gateways) > 0 {
-		v.Facts = append(v.Facts, bucketFacts(v.sizes.latest())...)
-		v.Traffic = trafficCharts(v.traffic.Read(v.asking, v.gateways, gateways))
-	}
-	v.Facts = append(v.Facts, v.marginFacts(&masters, &o)...)
-	v.Cluster = []fact{
-		{"Masters", number(len(masters.Members)).Text, "Leader: " + masters.Leader},
-		{"Volume servers", number(up).Text, amount.Of(total(&o).Volumes, "volume")},
-		{"Free slots", number(slots).Text, "A slot holds one copy of a volume."},
-		{"Garbage in all copies", size(garbage).Text, fmt.Sprintf("%s is due for a vacuum, which starts at %.0f%% of a volume.",
-			size(o.DueBytes).Text, 100*o.GarbageThreshold)},
-	}
-	v.Cluster = append(v.Cluster, workFacts(&o)...)
-	v.showBackup(o.Backup, time.Now())
-	v.drawHistory(subject{}, total(&o))
-	var rows [][]cell
-	for _, c := range o.Copyings {
-		rows = append(rows, []cell{volumeCell(c.Volume), {Text: c.Doing}})
-	}
-	if rows != nil {
-		v.tabulate("transfer", rows, "Volume", "Progress")
+	margins, notes := v.marginFacts(&masters, &o)
+	v.Overview = &overview{
+		Safety:  append(margins, backupFact(o.Backup, time.Now())),
+		Notes:   notes,
+		Space:   spaceViewOf(new(problems.SpaceOf(&o)), v.adviceStyle(&masters)),
+		Traffic: v.trafficOf(o.Running(wire.RoleGateway)),
+		Tasks:   v.progress.tasksOf(&o),
 	}
 	if v.Admin && !v.cfg.NoBackupTarget {
 		v.Tools = []button{{Text: actions["backup"].title, Name: "backup", Target: link("actions")}}
 	}
-	v.offer("vacuum")
-	v.offer("balance")
 	return nil
 }
 
@@ -156,19 +130,18 @@ func bannerOf(style spelling.Style, cause *problems.Finding) finding {
 	return banner
 }
 
-func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overview) []fact {
+func (v *clusterVisit) marginFacts(masters *client.ClusterStatus, o *wire.Overview) (facts []fact, notes []string) {
 	const name = "Machines that may fail"
 	volumes, err := v.volumes.get(v.asking)
 	stores, storesErr := v.cfg.Client.Stores(v.asking)
 	if err != nil || storesErr != nil {
-		return []fact{{name, "–", "The leader has not reported the copies."}}
+		return []fact{{name, "–", "The leader has not reported the copies."}}, nil
 	}
 	m := problems.MachineMargin(masters, o, volumes, stores.Stores)
-	facts := []fact{{name, number(m.Losses).Text, m.Reason}}
+	facts = []fact{{name, number(m.Losses).Text, m.Reason}}
 	if o.Survival != nil {
 		m = problems.DiskMargin(masters, o, stores.Stores)
 		facts = slices.Insert(facts, 0, fact{"Disks that may fail", number(m.Losses).Text, m.Reason})
 	}
-	facts[0].Note = strings.Join(append([]string{facts[0].Note}, problems.Notes(o, stores.Stores, v.adviceStyle(masters))...), " ")
-	return facts
+	return facts, problems.Notes(o, stores.Stores, v.adviceStyle(masters))
 }

@@ -32,9 +32,7 @@ type page struct {
 	Notice   *notice
 	Findings []finding
 	Facts    []fact
-	Meter    meter
-	Traffic  []chart
-	Cluster  []fact
+	Overview *overview
 	Charts   []chart
 	Machines []panel // that are kept current, and have no forms
 	Quick    []panel // forms of one line, above the table
@@ -170,7 +168,7 @@ func newTable(query url.Values, noun string, rows [][]cell, heads []string) *tab
 		if slices.ContainsFunc(t.Rows, func(row []cell) bool { return row[i].Class == "number" }) {
 			h.Class = "number"
 		}
-		if h.Link = "?" + query.Encode(); len(t.Rows) > 0 && t.Rows[0][i].Buttons != nil {
+		if h.Link = "?" + query.Encode(); len(t.Rows) > 0 && t.Rows[0][i].Buttons != nil && h.Class == "" {
 			h.Link = ""
 		}
 		t.Heads = append(t.Heads, h)

@@ -23,7 +23,7 @@ func newVisit(t *testing.T, query string) *visit {
 		if r.URL.Query().Get("bucket") == "plain" {
 			w.WriteHeader(http.StatusNotFound)
 		}
-		_, _ = io.WriteString(w, `{"rules":[{"prefix":"/","collection":"all","ttl":"7d"},{"prefix":"/logs/","ttl":"1d"}]}`)
+		_, _ = io.WriteString(w, `{"Leader":"m:1","rules":[{"prefix":"/","collection":"all","ttl":"7d"},{"prefix":"/logs/","ttl":"1d"}]}`)
 	}))
 	t.Cleanup(server.Close)
 	address := server.Listener.Addr().String()

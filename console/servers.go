@@ -70,7 +70,7 @@ func (v *clusterVisit) showServers() error {
 		}
 		rows = append(rows, row)
 	}
-	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size")
+	v.tabulate("server", rows, "Address", "Role", "State", "Rack", "Volumes", "Free slots", "Size of volumes")
 	if len(joined) > 0 {
 		v.Links = []cell{{Text: "Show each process", Link: link("servers", "processes", "all")}}
 	}
@@ -78,6 +78,7 @@ func (v *clusterVisit) showServers() error {
 		v.Text = howToAddDisk(machines)
 	}
 	v.offerUpgrades()
+	v.offer("balance")
 	return err
 }
 

@@ -88,8 +88,18 @@ func (v *clusterVisit) listVolumes(wanted func(*client.Volume) bool) error {
 func (v *clusterVisit) showVolumes() error {
 	v.Title, v.Section, v.Live = "Volumes", "Volumes", true
 	v.offer("grow")
+	v.offer("vacuum")
 	v.offer("allCopies")
+	v.showTransfers()
 	return v.listVolumes(func(*client.Volume) bool { return true })
+}
+
+// showTransfers lists the volumes that are on their way to a server.
+func (v *clusterVisit) showTransfers() {
+	o, _ := v.overview.get(v.asking) // the list of volumes reports a missing leader
+	for _, c := range o.Copyings[:min(len(o.Copyings), maxRows)] {
+		v.Text += fmt.Sprintf("Volume %d: %s\n", c.Volume, c.Doing)
+	}
 }
 
 func (v *clusterVisit) showVolume() error {
@@ -152,7 +162,7 @@ func (v *clusterVisit) showCollections() error {
 		u := o.Collections[name]
 		rows = append(rows, []cell{collectionCell(name), number(u.Volumes), number(u.Blobs), size(u.Bytes), size(u.GarbageBytes)})
 	}
-	v.tabulate("collection", rows, "Collection", "Volumes", "Blobs", "Size", "Garbage")
+	v.tabulate("collection", rows, "Collection", "Volumes", "Blobs", "Size of one copy", "Garbage in one copy")
 	return err
 }
 

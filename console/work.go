@@ -1,14 +1,64 @@
 package console
 
 import (
+	"slices"
+	"sync"
+
 	"weed/internal/cluster/problems"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
-// workFacts has a card for each kind of background work that has something left to do.
-func workFacts(o *wire.Overview) (all []fact) {
+// A task is one kind of background work, with its progress bar.
+type task struct {
+	Name, Note  string
+	Done, Total uint64
+	Stuck       bool
+}
+
+// progress remembers the most that was left of each running task, because the leader reports only what is left now.
+type progress struct {
+	mu   sync.Mutex
+	most map[string]uint64
+}
+
+// tasksOf returns the work that has something left to do, and forgets the work that has ended.
+func (p *progress) tasksOf(o *wire.Overview) (all []task) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	most := map[string]uint64{}
+	add := func(name, note string, left uint64, stuck bool) {
+		most[name] = max(p.most[name], left)
+		all = append(all, task{name, note, most[name] - left, max(most[name], 1), stuck})
+	}
 	for _, w := range o.Work {
-		all = append(all, fact{Name: problems.WorkName(w.Kind), Value: size(w.LeftBytes).Text + " left", Note: problems.Outlook(w)})
+		add(problems.WorkName(w.Kind), size(w.LeftBytes).Text+" left. "+problems.Outlook(w), w.LeftBytes, w.Stuck != "")
+	}
+	copies := func(w wire.Work) bool { return w.Kind == wire.WorkRepair || w.Kind == wire.WorkDrain }
+	if o.Changing > 0 {
+		add("Change of copies", amount.Of(o.Changing, "volume")+" left.", uint64(o.Changing), o.ChangeStuck != "")
+	} else if n := len(o.Copyings); n > 0 && !slices.ContainsFunc(o.Work, copies) { // no other task covers these transfers
+		add("Copying", amount.Of(n, "volume")+" left.", uint64(n), false)
+	}
+	p.most = most
+	return all
+}
+
+// isRepairing reports whether a repair has begun. The leader also lists a repair that still waits for a server to come back.
+func isRepairing(o *wire.Overview) bool {
+	advances := func(w wire.Work) bool { return w.Kind == wire.WorkRepair && w.BytesPerSecond > 0 }
+	repairs := func(c wire.Copying) bool { // the rate is known only after a while
+		return slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return slices.Contains(t.First, c.Volume) })
+	}
+	return slices.ContainsFunc(o.Work, advances) || slices.ContainsFunc(o.Copyings, repairs)
+}
+
+// withoutRunningRepair removes the advice to start a repair that has begun.
+func withoutRunningRepair(all []problems.Problem, o *wire.Overview) []problems.Problem {
+	for i := range all {
+		if p := &all[i]; (p.Kind == problems.CopiesMissing || p.Kind == problems.ColumnsMissing) && isRepairing(o) {
+			p.Command, p.Then, p.Details = "", "The repair is running.", "" // the leader's reason has that advice, too
+		}
 	}
 	return all
 }

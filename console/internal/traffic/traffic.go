@@ -1,4 +1,4 @@
-// Package traffic computes the current load of the S3 gateways from their metrics.
+// Package traffic computes the load of the S3 gateways from their metrics.
 package traffic
 
 import (
@@ -22,19 +22,23 @@ const (
 	// minInterval keeps many open pages from asking the gateways more often than one page does.
 	minInterval = 1500 * time.Millisecond
 	// Window is how long rates are kept.
-	Window          = 5 * time.Minute
+	Window = 24 * time.Hour
+	// Step is the time that one kept rate covers at least. The owner of a Meter measures that often.
+	Step = time.Minute
+	// maxInterval is the longest time between two readings that counts as measured.
+	maxInterval     = 2 * Step
 	scrapeTimeout   = time.Second
 	maxMetricsBytes = 16 << 20
 )
 
 // A Rate is the load between two readings, per second.
 type Rate struct {
-	At                                  time.Time // of the second reading
+	From, To                            time.Time
 	Requests, Errors, BytesIn, BytesOut float64
 	// HasBytes is false if a gateway hides its bytes. It shows them only to holders of the secret, because they name buckets.
 	HasBytes bool
-	// Median and P99 are upper bounds of the time until a response begins; 0 without requests.
-	Median, P99 time.Duration
+	// P99 is an upper bound of the time until a response begins; 0 without requests.
+	P99 time.Duration
 }
 
 // counters are the totals of one gateway since its start.
@@ -44,48 +48,113 @@ type counters struct {
 	within                              map[float64]float64 // requests that took at most so many seconds
 }
 
-// A Meter reads the gateways only while somebody looks. The zero value is ready.
-type Meter struct {
-	mu    sync.Mutex
-	at    time.Time
-	last  map[string]*counters // by address
-	rates []Rate
+// An interval is what all gateways have counted between two readings.
+type interval struct {
+	from, to time.Time
+	counters
 }
 
-// Read returns the rates of the last Window, the oldest first. A gateway that does not respond is left out.
-func (m *Meter) Read(ctx context.Context, transport http.RoundTripper, addresses []string) []Rate {
+func newInterval(from time.Time) interval {
+	return interval{from, from, counters{within: map[float64]float64{}}}
+}
+
+// extend adds what one gateway has counted until a reading.
+func (i *interval) extend(to time.Time, before, after *counters) {
+	i.to, i.hasBytes = to, i.hasBytes || after.hasBytes
+	i.requests += after.requests - before.requests
+	i.errors += max(after.errors-before.errors, 0)
+	i.bytesIn += max(after.bytesIn-before.bytesIn, 0)
+	i.bytesOut += max(after.bytesOut-before.bytesOut, 0)
+	for bound, n := range after.within {
+		i.within[bound] += n - before.within[bound]
+	}
+}
+
+func (i *interval) isEmpty() bool { return !i.to.After(i.from) }
+
+func (i *interval) rate() Rate {
+	seconds := i.to.Sub(i.from).Seconds()
+	r := Rate{From: i.from, To: i.to, Requests: i.requests / seconds, Errors: i.errors / seconds,
+		BytesIn: i.bytesIn / seconds, BytesOut: i.bytesOut / seconds, HasBytes: i.hasBytes}
+	if i.requests > 0 && i.within[math.Inf(1)] > 0 { // gateways up to 0.6.0 also time health checks, and these readings
+		r.P99 = quantile(i.within, 0.99)
+	}
+	return r
+}
+
+// A Meter keeps the rates of the last Window. The zero value is ready.
+type Meter struct {
+	mu     sync.Mutex
+	at     time.Time
+	last   map[string]*counters // by address
+	silent int
+	latest interval // between the last two readings
+	open   interval // grows until it covers a Step, so that an open page needs no more memory
+	past   []Rate
+}
+
+// maxPast bounds the rates if gaps keep cutting them short.
+const maxPast = 2 * int(Window/Step)
+
+// Load is what a Meter has measured.
+type Load struct {
+	Now    *Rate  // nil if the last two readings could not be compared
+	Past   []Rate // the oldest first. A time that no rate covers was not measured
+	Silent int    // the gateways that the last reading lacks
+}
+
+// Measure reads the gateways. A gateway that does not respond is left out.
+func (m *Meter) Measure(ctx context.Context, transport http.RoundTripper, addresses []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if now := time.Now(); now.Sub(m.at) >= minInterval {
 		m.add(now, scrapeAll(ctx, transport, addresses))
+		m.silent = len(addresses) - len(m.last)
 	}
-	return slices.Clone(m.rates)
+}
+
+// Since returns the load after a time.
+func (m *Meter) Since(begin time.Time) Load {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	load := Load{Past: slices.Clone(m.past), Silent: m.silent}
+	if !m.latest.isEmpty() {
+		load.Now, load.Past = new(m.latest.rate()), append(load.Past, m.open.rate())
+	}
+	load.Past = slices.DeleteFunc(load.Past, func(r Rate) bool { return !r.To.After(begin) })
+	return load
 }
 
 func (m *Meter) add(now time.Time, current map[string]*counters) {
-	m.rates = slices.DeleteFunc(m.rates, func(r Rate) bool { return now.Sub(r.At) > Window })
-	seconds, rate, within, compared := now.Sub(m.at).Seconds(), Rate{At: now}, map[float64]float64{}, false
+	m.latest = newInterval(m.at)
 	for address, c := range current {
 		before := m.last[address]
-		if before == nil || c.requests < before.requests || c.within[math.Inf(1)] < before.within[math.Inf(1)] { // it is new, or has restarted
-			continue
-		}
-		compared, rate.HasBytes = true, rate.HasBytes || c.hasBytes
-		rate.Requests += (c.requests - before.requests) / seconds
-		rate.Errors += max(c.errors-before.errors, 0) / seconds
-		rate.BytesIn += max(c.bytesIn-before.bytesIn, 0) / seconds
-		rate.BytesOut += max(c.bytesOut-before.bytesOut, 0) / seconds
-		for bound, n := range c.within {
-			within[bound] += n - before.within[bound]
+		isNew := before == nil || c.requests < before.requests || c.within[math.Inf(1)] < before.within[math.Inf(1)] // or has restarted
+		if !isNew && now.Sub(m.at) <= maxInterval {
+			m.latest.extend(now, before, c)
 		}
 	}
-	if rate.Requests > 0 { // else the histogram has only health checks, and these readings
-		rate.Median, rate.P99 = quantile(within, 0.5), quantile(within, 0.99)
-	}
-	if compared && seconds <= Window.Seconds() {
-		m.rates = append(m.rates, rate)
+	switch {
+	case m.latest.isEmpty(): // a gap
+		m.reopen(now)
+	case m.open.to.Sub(m.open.from) >= Step:
+		m.reopen(m.at)
+		fallthrough
+	default:
+		m.open.extend(now, &counters{}, &m.latest.counters)
 	}
 	m.at, m.last = now, current
+}
+
+// reopen keeps the rate of the open interval, and begins the next interval.
+func (m *Meter) reopen(from time.Time) {
+	if !m.open.isEmpty() {
+		m.past = append(m.past, m.open.rate())
+	}
+	for len(m.past) > maxPast || len(m.past) > 0 && from.Sub(m.past[0].To) > Window {
+		m.past = m.past[1:]
+	}
+	m.open = newInterval(from)
 }
 
 // quantile returns the lowest bound that covers a share of the requests, or else the highest finite bound.

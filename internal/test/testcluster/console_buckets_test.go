@@ -138,11 +138,12 @@ func TestConsoleBucketSettings(t *testing.T) {
 	WaitFor(t, "the overview shows traffic", func() error {
 		askSigned(t, "PUT", s.gateway, "/photos/a", strings.Repeat("x", 5000))
 		page := s.get("/ui/").Body
-		if !regexp.MustCompile(`(?s)Buckets</dt><dd><b>1<.*Objects</dt><dd><b>1<.*Upload per second</dt><dd><b>[\d.]+ [KM]iB.*Latency</dt><dd><b>[\d.]+ ms`).Match(page) {
+		if !regexp.MustCompile(`(?s)Upload per second</dt><dd><b>[\d.]+ [KM]iB.*Latency of 99%</dt><dd><b>[\d.]+ ms`).Match(page) {
 			return errors.New(string(page))
 		}
 		return nil
 	})
+	waitShown(t, s.m, "/ui/buckets", "The store has 1 object.", s.cookie)
 }
 
 func TestConsoleObjects(t *testing.T) {
@@ -369,5 +370,47 @@ func expire(t *testing.T, s startedStore, key keyring.Key) {
 	records := keyring.Records{Masters: masters, Secret: clusterSecret}
 	if err := errors.Join(records.Import(t.Context(), key), masters.Close()); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestConsolePolicyTemplates(t *testing.T) {
+	s := startConsoleStore(t)
+	for _, bucket := range []string{"films", "films2"} {
+		s.submit("/ui/buckets", "was created", "name", bucket)
+		s.want(201, s.put(bucket, "a", "content"))
+	}
+	s.submit("/ui/policies", "not the name of a bucket", "do", "template", "bucket", "films*", "template", "read-only")
+	for template, written := range map[string]int{"read-only": 403, "read-write": 201} {
+		name, form := "films-"+template, []string{"do", "template", "bucket", "films", "template", template}
+		document := regexp.MustCompile(`>([^<]*)</textarea>`).FindStringSubmatch(s.submit("/ui/policies", `value="`+name+`"`, form...))[1]
+		s.submit("/ui/policies", "was saved", "do", "policy", "name", name, "document", html.UnescapeString(document))
+		s.submit("/ui/policies", `name="name" value=""`, form...) // the name is taken now
+		s.save("users", "create", name, "policies", name)
+		key := s.createKey(name, "The rights of the user with this name")
+		u := logInAt(t, s.m, key.AccessKey, key.Secret)
+		waitShown(t, s.m, "/ui/objects?bucket=films", ">a</a>", u.cookie)
+		u.want(200, u.get("/ui/data?bucket=films&key=a"))
+		u.want(written, u.put("films", name, "content"))
+		u.want(403, u.get("/ui/data?bucket=films2&key=a"))
+		u.want(403, u.post("/ui/settings?bucket=films", "do=versioning&state=Enabled"))
+		u.want(403, u.post("/ui/policies", formOf(form...)))
+	}
+}
+
+func TestConsoleIsNoTraffic(t *testing.T) {
+	s := startConsoleStore(t)
+	s.submit("/ui/buckets", "was created", "name", "films")
+	s.want(201, s.put("films", "a", "content"))
+	s.want(200, s.get("/ui/data?bucket=films&key=a"))
+	askSigned(t, "GET", s.gateway, "/films", "")
+	for _, page := range []string{"", "buckets", "objects?bucket=films", "settings?bucket=films"} {
+		s.want(200, s.get("/ui/"+page))
+	}
+	metrics := string(Do("GET", "http://"+s.gateway+"/metrics", "", "Authorization: Bearer TESTER:secret").Body)
+	for _, want := range []string{`s3_requests_total{class="2xx",method="get"} 2`, `s3_requests_total{class="2xx",method="put"} 2`,
+		`request_seconds_count{kind="read",server="s3"} 2`} {
+		if !strings.Contains(metrics, want+"\n") {
+			t.Errorf("want %s in %q", want, regexp.MustCompile(`weed_(s3_requests|request_seconds_count)[^ ]*} .*`).FindAllString(metrics, -1))
+		}
 	}
 }

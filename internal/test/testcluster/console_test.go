@@ -166,9 +166,10 @@ func TestConsoleBacksUpThroughFollower(t *testing.T) {
 		return logInAt(t, m, "", string(password))
 	}
 	follower, root := c.Masters[0], logIn(c.Masters[0])
-	if strings.Contains(waitShown(t, follower, "/ui/", "Leader: ", root.cookie), "Leader: "+follower.Addr) {
+	if strings.Contains(waitShown(t, follower, "/ui/servers?q=leader", ">leader</td>", root.cookie), ">"+follower.Addr+"</a>") {
 		follower, root = c.Masters[1], logIn(c.Masters[1])
 	}
+	waitShown(t, follower, "/ui/", "Back up now", root.cookie)
 	// The first backup may be the schedule's own. The second is not due for a day.
 	for range 2 {
 		root.act(formOf("do", "backup", "to", other, "-to", other), "UTC is saved")

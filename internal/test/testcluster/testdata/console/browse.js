@@ -30,6 +30,49 @@ async function frameOf(page, test) {
   throw new Error(`no frame with ${test} among ${page.frames().map(frame => frame.url().slice(0, 40))}`);
 }
 
+// uploadMany interrupts uploads in all ways. It begins in a folder, and ends at the list of buckets.
+async function uploadMany(page, look) {
+  const see = text => page.getByText(text).first().waitFor(), click = name => page.getByRole('button', {name}).click();
+  const choose = (names, text) => page.setInputFiles('[type=file]', names.map(name => ({name, mimeType: 'text/plain', buffer: Buffer.from(text.repeat(1024))})));
+  const stored = names => page.evaluate(names => Promise.all(names.map(async name => {
+    const response = await fetch(document.getElementById('drop').dataset.to + encodeURIComponent(name));
+    return response.ok ? (await response.text())[0] : '-';
+  })).then(all => all.join('')), names);
+  const answer = async (how, cause) => (await Promise.all([page.waitForEvent('dialog').then(dialog => dialog[how]().then(() => dialog)), cause()]))[0];
+  const link = () => page.getByRole('link', {name: 'Buckets'}).first().click();
+  await page.route(/slow$/, route => route.request().method() === 'PUT' || route.continue()); // that upload never ends
+
+  const names = ['<i>a', 'b', 'c'];
+  await choose(['<i>a', 'b', 'slow', 'c'], '1');
+  await see(/2 of 4 files, 2.0 KiB of 4.0 KiB, [1-9][\d.]* \w+\/s/);
+  assert.match((await answer('dismiss', link)).message(), /Only 2 of 4 files/);
+  assert.equal((await answer('dismiss', () => page.evaluate(() => void setTimeout(() => location.reload())))).type(), 'beforeunload');
+  await choose(['d'], '1');
+  await click('Cancel');
+  await see('2 uploaded, 3 canceled.');
+  assert.equal(await stored(names), '11-');
+
+  await choose(names, '2');
+  await see('<i>a exists already');
+  await look('upload');
+  await click('Skip all');
+  await see('1 uploaded, 2 skipped.');
+  assert.equal(await stored(names), '112');
+
+  await choose(names, '3');
+  await see('0 of 3 files');
+  await choose(['b'], '4');
+  await click('Replace all');
+  await see('b exists already'); // the answer does not cover a later choice
+  await click('Cancel');
+  await see('3 uploaded, 1 canceled.');
+  assert.equal(await stored(names), '333');
+
+  await choose(['slow'], '5');
+  await Promise.all([page.waitForURL(/buckets$/), answer('accept', link)]);
+  await page.unrouteAll({behavior: 'ignoreErrors'});
+}
+
 async function browse(page) {
   const faults = [];
   page.on('pageerror', error => faults.push(error.message));
@@ -85,10 +128,17 @@ async function browse(page) {
   await see(/The volume server .* is down/);
   await page.locator('.finding', {hasText: /The volume server .* is down/}).locator('summary').press('Enter');
   await see('Repair: begins in');
+  await see('Create all missing copies now');
   await look('overview');
   console.log('restart');
   await page.getByText(/is down|Degraded:/).first().waitFor({state: 'detached'});
   await see('the metadata of files and objects has only one');
+  await page.getByText('Create all missing copies now').first().waitFor({state: 'detached'});
+  await page.locator('.stack .free').waitFor();
+  await page.locator('.chart').first().waitFor();
+  assert.deepEqual(await page.locator('#figures h2').allTextContents(), ['Space', 'S3 traffic', 'Background work']);
+  assert.doesNotMatch(await page.innerText('#figures'), /slots|Blobs/);
+  assert(await page.evaluate(() => document.getElementById('figures').offsetHeight < 600), 'the overview needs more than one screen');
 
   await follow('Servers');
   await see('S3 gateway');
@@ -157,6 +207,15 @@ async function browse(page) {
   } finally {
     fs.rmSync(folder, {recursive: true});
   }
+  await page.getByLabel('Select trip/').check();
+  await press('Delete');
+  await press('Delete');
+  await follow('Show deleted');
+  await press('Restore folder');
+  await press('Restore');
+  await see(`Restored ${Object.keys(samples()).length} objects`);
+  await uploadMany(page, look);
+  await follow('photos');
   await follow('trip/');
   await follow('day/');
   for (const name of ['page.html', 'drawing.svg', 'page.pdf']) {
@@ -224,6 +283,9 @@ async function browse(page) {
 
   await follow('Users and keys');
   await follow('Policies');
+  await page.getByLabel('Bucket').fill('photos');
+  await press('Fill in the editor');
+  assert.match(await page.getByRole('textbox', {name: 'Policy'}).inputValue(), /arn:aws:s3:::photos\/\*/);
   await page.getByRole('textbox', {name: 'Name'}).fill('listing');
   await page.getByRole('textbox', {name: 'Policy'}).fill('{"Statement": {"Effect": "Allow", "Action": "s3:List*", "Resource": "*"}}');
   await press('Save');
