@@ -19,7 +19,7 @@ import (
 )
 
 func TestSpaceIsOneStackedBar(t *testing.T) {
-	space := problems.Space{RawBytes: 1000, Parts: []problems.SpacePart{{Name: "data", Title: "Data", Bytes: 100}, {Name: "unencoded", Returns: "Never shown."},
+	space := problems.Space{RawBytes: 1000, UsableBytes: 300, Parts: []problems.SpacePart{{Name: "data", Title: "Data", Bytes: 100}, {Name: "unencoded", Returns: "Never shown."},
 		{Name: "garbage", Title: "Garbage", Bytes: 250, Returns: "<Soon>.", Command: "weed shell -c volume.vacuum"}, {Name: "free", Title: "Free", Bytes: 650}}}
 	var text strings.Builder
 	view := spaceViewOf(&space, spelling.Style{CommandLine: true, ToolFlags: "-master=m:1"})
@@ -27,7 +27,7 @@ func TestSpaceIsOneStackedBar(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{`"data" x="0.00%" width="10.00%"`, `"garbage" x="10.00%" width="25.00%"`, `"free" x="35.00%" width="65.00%"`,
-		"Garbage <b>250 B</b>", "&lt;Soon&gt;.", "-master=m:1"} {
+		"About 300 B more fit. The disks have 1000 B", "Garbage <b>250 B</b>", "&lt;Soon&gt;.", "-master=m:1"} {
 		if !strings.Contains(text.String(), want) || strings.Contains(text.String(), "Never shown") {
 			t.Fatalf("want %s in %s", want, &text)
 		}
@@ -77,8 +77,8 @@ func TestChartsHaveAxesAndGaps(t *testing.T) {
 		{From: minute(5), To: minute(6), Requests: 15, Errors: 5, P99: 2 * time.Millisecond},
 	}}, minute(10))
 	want := chart{Name: "Requests per second", Now: "–", Note: "Red: 300 server errors in this time.", Top: "20", Begin: "00:00", End: "00:10 UTC",
-		Line: "M0,30h0L30,30L60,60M150,15h0L180,15", BadLine: "M150,45h0L180,45"}
-	if charts[0] != want || charts[1].Top != "5 MiB" || charts[1].Line != "M0,24h0L30,24L60,60" || charts[3].Line != "M0,30h0L30,30M150,0h0L180,0" {
+		Line: "M0,30h0L30,30L30,60L60,60M150,15h0L180,15", BadLine: "M150,45h0L180,45"}
+	if charts[0] != want || charts[1].Top != "5 MiB" || charts[1].Line != "M0,24h0L30,24L30,60L60,60" || charts[3].Line != "M0,30h0L30,30M150,0h0L180,0" {
 		t.Errorf("%+v", charts)
 	}
 	samples := []sample{{at: 0}, {at: 900}, {at: 2700}}

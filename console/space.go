@@ -11,7 +11,7 @@ import (
 type spaceView struct {
 	Summary string
 	Parts   []spaceSlice
-	Returns []spaceSlice // the parts whose space comes back
+	Returns []spaceSlice // the parts that say when their space comes back
 }
 
 // A spaceSlice is a part of the bar. Its Name is a class in assets/style.css.
@@ -22,6 +22,9 @@ type spaceSlice struct {
 
 func spaceViewOf(space *problems.Space, style spelling.Style) spaceView {
 	view := spaceView{Summary: space.String()}
+	if len(space.Parts) > 0 { // the line of weed status counts one copy of the metadata, which would contradict the bar
+		view.Summary = fmt.Sprintf("About %s more fit. The disks have %s in all.", size(space.UsableBytes).Text, size(space.RawBytes).Text)
+	}
 	share := func(bytes uint64) string {
 		return fmt.Sprintf("%.2f%%", 100*float64(bytes)/float64(max(space.RawBytes, 1)))
 	}

@@ -63,14 +63,13 @@ func (v *clusterVisit) trafficOf(gateways []string) *trafficView {
 // A figure takes one value from a rate, and reports whether that value was measured.
 type figure func(*traffic.Rate) (float64, bool)
 
+// line has a step for each rate. A slope would show traffic in a minute that had none.
 func (f figure) line(rates []traffic.Rate) (line []point) {
 	for i := range rates {
 		r := &rates[i]
 		if value, ok := f(r); ok {
-			if len(line) == 0 || !line[len(line)-1].at.Equal(r.From) {
-				line = append(line, point{r.From, value, false})
-			}
-			line = append(line, point{r.To, value, true})
+			joined := len(line) > 0 && line[len(line)-1].at.Equal(r.From)
+			line = append(line, point{r.From, value, joined}, point{r.To, value, true})
 		}
 	}
 	return line
