@@ -69,6 +69,17 @@ func TestRunningRepairIsNotAdvised(t *testing.T) {
 	}
 }
 
+func TestRebuildOfAColumnHasNoRateAtFirst(t *testing.T) {
+	for downSince, want := range []bool{true, false} {
+		o := wire.Overview{Work: []wire.Work{{Kind: wire.WorkRepair, LeftBytes: 9}},
+			Servers:  []wire.ServerOverview{{Role: wire.RoleVolume, DownSince: int64(downSince)}},
+			Troubles: []wire.Trouble{{Diagnosis: wire.Diagnosis{Kind: wire.TroubleColumnMissing}}}}
+		if isRepairing(&o) != want {
+			t.Errorf("with DownSince %d, want %t", downSince, want)
+		}
+	}
+}
+
 func TestChartsHaveAxesAndGaps(t *testing.T) {
 	minute := func(n int64) time.Time { return time.Unix(60*n, 0) }
 	charts := trafficCharts(traffic.Load{Past: []traffic.Rate{

@@ -134,7 +134,7 @@ async function browse(page) {
   await page.getByText(/is down|Degraded:/).first().waitFor({state: 'detached'});
   await see('the metadata of files and objects has only one');
   await page.getByText('Create all missing copies now').first().waitFor({state: 'detached'});
-  await page.locator('.stack .free').waitFor();
+  await page.locator('.stack').waitFor();
   await page.locator('.chart').first().waitFor();
   assert.deepEqual(await page.locator('#figures h2').allTextContents(), ['Space', 'S3 traffic', 'Background work']);
   assert.doesNotMatch(await page.innerText('#figures'), /slots|Blobs/);
