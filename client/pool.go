@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 )
 
 // pool keeps the connections to every server, most recently used first.
@@ -219,13 +220,11 @@ func (h *host) expire(t time.Time) (unused bool) {
 
 // reap closes idle connections and forgets servers that nobody uses, until ctx ends.
 func (p *pool) reap(ctx context.Context) {
-	tick := time.NewTicker(max(p.cfg.MaxIdle/4, time.Millisecond))
-	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case now := <-tick.C:
+		case now := <-pause.Tick(max(p.cfg.MaxIdle/5, time.Millisecond)):
 			p.expire(now.Add(-p.cfg.MaxIdle))
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weed/internal/task/pause"
 )
 
 // Raft itself only knows who is missing while this server leads. So every server asks the other members itself,
@@ -79,9 +81,8 @@ func (a *attendance) traitsOf(id string) traits {
 // attend asks after the other members again and again until ctx ends, says who is missing, and has the right
 // number of them vote.
 func (a *attendance) attend(ctx context.Context) {
-	tick := time.NewTicker(a.cfg.Timeouts.Heartbeat)
-	defer tick.Stop()
 	for {
+		next := pause.Tick(a.cfg.Timeouts.Heartbeat) // a slow round is followed at once
 		a.callRoll(ctx)
 		if ctx.Err() != nil {
 			return
@@ -94,7 +95,7 @@ func (a *attendance) attend(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-next:
 		case <-a.due:
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weed/internal/disk/reserve"
+	"weed/internal/task/pause"
 )
 
 // checkpoint is Raft's snapshot of a DiskMachine. It has no data. It says that the machine's own file has reached a position, and so needs no entry up
@@ -47,14 +48,12 @@ func (o *onDisk) checkpoint() (c checkpoint) {
 
 // checkpointRegularly goes by what the log has, and not by the time since the start. So restarts can't keep the log from being cut.
 func (o *onDisk) checkpointRegularly(ctx context.Context) {
-	tick := time.NewTicker(o.Timeouts.Heartbeat / 2)
-	defer tick.Stop()
 	atStart, trimmed := o.applied.Load(), time.Now()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-pause.Tick(2 * o.store.tick()):
 		}
 		if o.store.health.status().State.Broken() {
 			continue

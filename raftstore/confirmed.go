@@ -64,7 +64,9 @@ func (c *confirmed) since(term uint64, voters []string, self string, now time.Ti
 func (v voting) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
 	sent := time.Now()
 	err := v.NetworkTransport.AppendEntries(id, to, ask, answer)
-	if err == nil && answer.Success && answer.Term == ask.Term {
+	accepted := err == nil && answer.Success && answer.Term == ask.Term
+	v.pacer.note(id, ask, sent, accepted)
+	if accepted {
 		v.confirmed.note(id, ask.Term, sent)
 	}
 	return err

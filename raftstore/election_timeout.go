@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weed/internal/task/pause"
 )
 
 // A time-out has to tell a leader that is gone from one that waits for a CPU. On a machine with two cores and a
@@ -50,7 +52,7 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 		leader, led := e.store.Leader()
 		role := e.store.raft.State()
 		if !led || role != raft.Follower && role != raft.Candidate {
-			timer.Reset(again)
+			timer.Reset(time.Until(pause.NextTick(time.Now(), e.tick())))
 			continue
 		}
 		if last := e.store.raft.LastContact(); last != heard {

@@ -55,6 +55,9 @@ func (l guardedLogs) GetLog(index uint64, into *raft.Log) error {
 func (l guardedLogs) StoreLog(entry *raft.Log) error { return l.StoreLogs([]*raft.Log{entry}) }
 
 func (l guardedLogs) StoreLogs(entries []*raft.Log) error {
+	if len(entries) > 0 {
+		l.store.pacer.logGrows(entries[len(entries)-1].Index)
+	}
 	return l.store.health.call(diskstate.Write, func() error { return l.LogStore.StoreLogs(entries) })
 }
 

@@ -77,7 +77,7 @@ func (s *Store) RemoveServer(ctx context.Context, id string) error {
 // change alters who the members are, if a majority answers. Raft goes by a change as soon as it is in the log of the leader,
 // so one that can't be committed may leave out just those with which there would be a majority again.
 func (s *Store) change(alter func() raft.IndexFuture) error {
-	if err := s.raft.VerifyLeader().Error(); err != nil {
+	if err := s.pacer.verifyLeader(s.raft); err != nil {
 		return s.explain(err)
 	}
 	return s.explain(alter().Error())
@@ -100,6 +100,7 @@ func (s *Store) TransferLeadership(ctx context.Context, to string) error {
 		}
 	}
 	return s.await(ctx, func() error {
+		defer s.pacer.suspend()()
 		switch {
 		case !s.IsLeader():
 			return s.explain(raft.ErrNotLeader)

@@ -71,7 +71,7 @@ func (s *Store) Ready(ctx context.Context) error {
 // may be a moment before the call. Errors are those of Propose.
 func (s *Store) VerifyLeader(ctx context.Context) (since time.Time, err error) {
 	asked, term := time.Now(), s.raft.CurrentTerm()
-	if err := s.await(ctx, func() error { return s.explain(s.raft.VerifyLeader().Error()) }); err != nil {
+	if err := s.await(ctx, func() error { return s.explain(s.pacer.verifyLeader(s.raft)) }); err != nil {
 		return since, err
 	}
 	voters, _ := s.voters()

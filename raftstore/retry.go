@@ -18,7 +18,9 @@ type retrying struct {
 
 // AppendEntries does not repeat heartbeats, for which Raft's own pauses are short.
 func (t retrying) AppendEntries(id raft.ServerID, to raft.ServerAddress, ask *raft.AppendEntriesRequest, answer *raft.AppendEntriesResponse) error {
-	switch {
+	switch held := t.pacer.hold(id, ask); {
+	case held && !t.leadsIn(ask.Term): // the request would make the follower wait for a leader that is gone
+		return errSteppedDown
 	case ask.Term == t.store.office.silenced.Load():
 		return errSteppedDown
 	case isHeartbeat(ask):
@@ -33,6 +35,11 @@ func isHeartbeat(ask *raft.AppendEntriesRequest) bool {
 	return ask.PrevLogEntry == 0 && len(ask.Entries) == 0
 }
 
+func (t retrying) leadsIn(term uint64) bool {
+	r := t.store.started.Load()
+	return r != nil && r.State() == raft.Leader && r.CurrentTerm() == term && t.store.office.silenced.Load() != term
+}
+
 // retry repeats a call while this server leads in a term, and the follower is a member.
 func (t retrying) retry(id raft.ServerID, term uint64, call func() error) error {
 	for {
@@ -45,9 +52,7 @@ func (t retrying) retry(id raft.ServerID, term uint64, call func() error) error 
 			return err
 		case <-time.After(t.store.cfg.Timeouts.Heartbeat / 10):
 		}
-		r := t.store.started.Load()
-		if r == nil || r.State() != raft.Leader || r.CurrentTerm() != term || t.store.office.silenced.Load() == term ||
-			!slices.Contains(idsOf(r.GetConfiguration().Configuration()), string(id)) {
+		if !t.leadsIn(term) || !slices.Contains(idsOf(t.store.started.Load().GetConfiguration().Configuration()), string(id)) {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -91,8 +92,6 @@ func (o *office) isSilenced() bool {
 
 // watchOffice keeps Stalled up to date, and has a troubled leader step down, until ctx ends.
 func (o *office) watchOffice(ctx context.Context) {
-	tick := time.NewTicker(o.cfg.Timeouts.Heartbeat / 10)
-	defer tick.Stop()
 	for next := time.Now(); ; {
 		o.setStalled(o.store.health.stalls() || o.isSilenced())
 		if _, led := o.store.Leader(); led {
@@ -106,7 +105,7 @@ func (o *office) watchOffice(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-tick.C:
+		case <-pause.Tick(o.tick()):
 		}
 	}
 }

@@ -39,6 +39,7 @@ type Store struct {
 	transport *raft.NetworkTransport
 	offered   atomic.Pointer[raft.InstallSnapshotRequest] // see anchoredLogs
 	confirmed confirmed
+	pacer     *idlePacer
 
 	// Each part does one job that Raft leaves to its user.
 	joiner     *joiner
@@ -111,6 +112,7 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	s.joiner, s.messenger, s.attendance, s.balancer = &joiner{part: p}, &messenger{part: p, idle: map[string]net.Conn{}}, newAttendance(p), &balancer{part: p}
 	s.office, s.timer, s.salvage, s.seats = newOffice(p), &electionTimer{part: p}, &salvage{part: p}, &seats{part: p}
 	s.turns = &turns{part: p}
+	s.pacer = &idlePacer{tick: s.tick(), closing: ctx.Done(), followers: map[raft.ServerID]acknowledged{}}
 	s.stream.admit = s.messenger.serveAdmission
 	bridge := &logBridge{to: cfg.Logger, name: "raft"}
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -153,7 +155,7 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	s.gate = gate{s, make(chan raft.RPC)}
 	votes := voting{NetworkTransport: s.transport, sick: s.office.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
-		heartbeat: &s.timer.heartbeat, gate: s.gate}
+		heartbeat: &s.timer.heartbeat, gate: s.gate, pacer: s.pacer}
 	var transport raft.Transport = retrying{votes, s}
 	if s.onDisk != nil {
 		transport = shipping{retrying{votes, s}, s.onDisk}

@@ -16,8 +16,9 @@ type voting struct {
 	// again is the time after which all followers of the same leader have lost patience, and whoever could win has won.
 	again   time.Duration
 	closing <-chan struct{}
-	// confirmed hears of what others reply to the leader.
+	// confirmed and pacer hear of what others reply to the leader.
 	confirmed *confirmed
+	pacer     *idlePacer
 	heartbeat *func(raft.RPC) // see SetHeartbeatHandler
 	gate      gate
 }

@@ -43,7 +43,7 @@ func (d *door) candidates() []doorSeat {
 
 // follow prefers another seat when the preferred one is not ready and the other one is.
 func (d *door) follow(ctx context.Context, c *client.Client) {
-	for pause.For(ctx, 500*time.Millisecond) {
+	for pause.ForTick(ctx, roundTime) {
 		seats := d.candidates()
 		ready := slices.IndexFunc(seats, func(s doorSeat) bool {
 			within, cancel := context.WithTimeout(ctx, 3*time.Second)

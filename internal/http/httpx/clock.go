@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weed/internal/task/pause"
 )
 
 // A clock tells the time since its start in nanoseconds, at the cost of one load. It lags by up to half a
@@ -40,13 +42,11 @@ func (c *clock) late() bool {
 
 // run advances the clock until stop.
 func (c *clock) run() {
-	t := time.NewTicker(c.grain / 2)
-	defer t.Stop()
 	for {
 		select {
 		case <-c.done:
 			return
-		case <-t.C:
+		case <-pause.Tick(c.grain / 2):
 			c.ns.Store(int64(time.Since(c.start)))
 		}
 	}

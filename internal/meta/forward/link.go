@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"weed/internal/meta/format"
+	"weed/internal/task/pause"
 )
 
 // A frame is the length of its payload (4 bytes), its version and its kind (4 bits each), an operation (1), the number of the call (4), and the payload.
@@ -30,7 +31,8 @@ const (
 )
 
 const (
-	statusEvery = 250 * time.Millisecond
+	// statusEvery is a multiple of the interval of Raft's heartbeats, so a status costs a member no wake-up of its own.
+	statusEvery = 400 * time.Millisecond
 	// silence is longer than an election's timeout, so a busy leader loses its office before it loses its connections.
 	silence = 2 * time.Second
 	// writeTime is how long a write may wait for an end that sends its status but reads nothing.
@@ -174,8 +176,6 @@ func (l *link) send(ctx context.Context, f frame) error {
 }
 
 func (l *link) sendStatus() {
-	tick := time.NewTicker(statusEvery)
-	defer tick.Stop()
 	for {
 		v := l.version()
 		payload, changed := l.status(v)
@@ -183,7 +183,7 @@ func (l *link) sendStatus() {
 			return
 		}
 		select {
-		case <-tick.C:
+		case <-pause.Tick(statusEvery):
 		case <-changed:
 		case <-l.life.Done():
 		}

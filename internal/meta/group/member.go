@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	watchEvery = 100 * time.Millisecond
+	watchEvery = 200 * time.Millisecond
 	reopenTime = 5 * time.Second
 	// seedTime is how long a seed waits for its copies before it serves. A small store has them by then, and a large store is not away for long.
 	seedTime = 10 * time.Second
@@ -189,8 +189,6 @@ func (m *Member) reopen(ctx context.Context, damage error) *replica {
 
 // watch returns when a replica is to be closed. resigned says that it is damaged, and that the group goes on without it.
 func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned bool, err error) {
-	tick := time.NewTicker(watchEvery)
-	defer tick.Stop()
 	var founded time.Time
 	var fast preference
 	begin := &beginning{replica: r, olderClients: m.server.OlderClients}
@@ -242,7 +240,7 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 			return false, err
 		case <-changes:
 			m.announce()
-		case <-tick.C:
+		case <-pause.Tick(watchEvery):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/vfs"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -42,8 +43,7 @@ func (ls *Watcher) keepClock(ctx context.Context) {
 
 // followClock copies the leader's trusted time until ctx ends, so that this master has it when it leads.
 func (ls *Watcher) followClock(ctx context.Context) {
-	n, tick := ls.node, time.NewTicker(time.Second)
-	defer tick.Stop()
+	n := ls.node
 	for {
 		changes := n.Store.LeaderChanges()
 		if leader, ok := n.Store.Leader(); ok && leader != n.Cfg.Address {
@@ -59,7 +59,7 @@ func (ls *Watcher) followClock(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-changes:
-		case <-tick.C:
+		case <-pause.Tick(time.Second):
 		}
 	}
 }

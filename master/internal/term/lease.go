@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weed/internal/task/pause"
 	"weed/master/internal/async"
 )
 
@@ -58,14 +59,13 @@ func (l *Lease) renewLease() error {
 
 // keepLease renews the lease before requests have to.
 func (l *Lease) keepLease() {
-	tick := time.NewTicker(max(l.term.Store.Lease()/4, time.Millisecond))
-	defer tick.Stop()
 	for {
-		_ = l.renewals.Start(struct{}{}, l.renewLease).Wait(l.term.Ctx) // a request retries the renewal and reports the error
+		next := pause.Tick(max(l.term.Store.Lease()/4, time.Millisecond)) // a slow renewal is followed at once
+		_ = l.renewals.Start(struct{}{}, l.renewLease).Wait(l.term.Ctx)   // a request retries the renewal and reports the error
 		select {
 		case <-l.term.Ctx.Done():
 			return
-		case <-tick.C:
+		case <-next:
 		}
 	}
 }

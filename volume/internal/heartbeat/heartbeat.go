@@ -13,6 +13,7 @@ import (
 
 	"weed/client"
 	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/storage"
 	"weed/volume/internal/core"
@@ -115,8 +116,6 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 	h.end = end
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	look := time.NewTicker(hangUpInterval)
-	defer look.Stop()
 	refused := false // by a master, since all were tried
 	for {
 		wake := h.wake
@@ -129,7 +128,7 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 			return
 		case <-timer.C:
 		case <-wake:
-		case <-look.C:
+		case <-pause.Tick(hangUpInterval):
 			// A master that has lost its directory may be back before the next heartbeat. It waits only briefly for servers with volumes,
 			// and then reuses their volume ids. In a large cluster some servers report in that time anyway.
 			if h.report.Lost() || h.report.Large() || !h.reporting.HungUp(h.report.Master()) {
@@ -327,13 +326,11 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 
 // WatchSpace checks the free space on the disks until ctx ends, whether masters answer or not.
 func (h *Reporter) WatchSpace(ctx context.Context) {
-	ticker := time.NewTicker(min(h.cfg.Pulse, maxSpaceInterval))
-	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
-		case <-ticker.C:
+		case <-pause.Tick(min(h.cfg.Pulse, maxSpaceInterval)):
 		}
 		if h.node.Store.CheckSpace() {
 			h.Kick()
