@@ -17,7 +17,7 @@ const benchDisks = 4
 
 // fourDisks compares one machine with four disks with MinIO on four directories of the same file system, in turns.
 func fourDisks(b *bench) error {
-	ours, err := startDisks(b)
+	ours, err := startDisks(b, benchDisks)
 	if err != nil {
 		return err
 	}
@@ -62,16 +62,17 @@ func fourDisks(b *bench) error {
 	return nil
 }
 
-func startDisks(b *bench) (*gateway, error) {
+func startDisks(b *bench, disks int, flags ...string) (*gateway, error) {
 	s3, err1 := freeAddr()
-	masters, _, err2 := freeport.ReserveRow(4)
-	volumes, _, err3 := freeport.ReserveRow(benchDisks)
+	masters, _, err2 := freeport.ReserveRow(6) // with the ports of five seats
+	volumes, _, err3 := freeport.ReserveRow(disks)
 	if err := errors.Join(err1, err2, err3); err != nil {
 		return nil, err
 	}
-	return b.startWithBucket(s3, "AWS_ACCESS_KEY_ID="+s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY="+s3Key.Secret, b.weed, "server",
-		fmt.Sprintf("-disks=%s/disks/d{1...%d}", b.dir, benchDisks), "-disks.sameDevice", "-s3", "-s3.port="+port(s3),
-		fmt.Sprint("-master.port=", masters), fmt.Sprint("-volume.port=", volumes), "-volume.max=100", beyondBudget)
+	command := []string{"AWS_ACCESS_KEY_ID=" + s3Key.AccessKey, "AWS_SECRET_ACCESS_KEY=" + s3Key.Secret, b.weed, "server",
+		fmt.Sprintf("-disks=%s/disks/d{1...%d}", b.dir, disks), "-disks.sameDevice", "-s3", "-s3.port=" + port(s3),
+		fmt.Sprint("-master.port=", masters), fmt.Sprint("-volume.port=", volumes), "-volume.max=100", beyondBudget}
+	return b.startWithBucket(s3, append(command, flags...)...)
 }
 
 // objectRates writes the bodies over 16 connections and reads them back. It returns the requests per second.

@@ -37,8 +37,8 @@ type survivor struct {
 	memoryGroup string          // keeps the page cache smaller than the volumes, as it is in a real store
 }
 
-// surviveFlags let no encoding and no vacuum begin by itself.
-var surviveFlags = []string{"-survive=2", "-erasure=off", "-erasure.after=1s", "-master.garbageThreshold=1"}
+// surviveFlags let no encoding and no vacuum begin by itself. Without the flag for stripes, the PUTs after the first encoding would get stripes.
+var surviveFlags = []string{"-survive=2", "-erasure=off", "-erasure.stripes=false", "-erasure.after=1s", "-master.garbageThreshold=1"}
 
 func (b isolatedBench) eachSurvivor(flags []string, measure func(survivor) error) error {
 	m, err := b.machineOfDisks(flags...)

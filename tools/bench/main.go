@@ -71,6 +71,7 @@ var parts = []part{
 	{"cluster", (*bench).cpuOfCluster},
 	{"stores", (*bench).againstStores},
 	{"disks", fourDisks},
+	{"idle", idleCPU},
 	isolated("objects", isolatedBench.largeObjects),
 	isolated("stream", isolatedBench.oneStream),
 	asRoot("spinning", isolatedBench.spinningDisks),

@@ -8,7 +8,6 @@ import (
 	"math"
 	"os"
 	"os/exec"
-	"regexp"
 	"runtime"
 	"slices"
 	"strconv"
@@ -17,7 +16,7 @@ import (
 )
 
 // pageParts are the parts whose figures are in docs/reference/performance.md.
-const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,objects,stream,spinning,spinning-four,spinning-background,spinning-stripes,steady-one,steady-two,steady-random,spinning-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
+const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,idle,objects,stream,spinning,spinning-four,spinning-background,spinning-stripes,steady-one,steady-two,steady-random,spinning-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
 
 // rows are the rows of the manual's tables that a run has measured. The key is the text of a row's first cell.
 type rows map[string][]string
@@ -47,12 +46,9 @@ func rounded(f float64) string {
 // A measurement is what a run writes into the manual.
 type measurement struct {
 	rows  rows
-	stamp string // the line below a table that says when and where it was measured
+	stamp string // see stamps.go
 	whole bool   // all parts have run
 }
-
-// isStamp matches the line of a stamp, also that of a table that has no figures yet.
-var isStamp = regexp.MustCompile(`^\*(Measured on |Not measured yet).*\*$`).MatchString
 
 // fill replaces the rows of a page's tables that were measured. A table is replaced as a whole or not at all, so that its
 // stamp is true for all its figures. Each measured row must have its table.
@@ -102,14 +98,14 @@ func (m measurement) write(page string) error {
 	if err != nil {
 		return err
 	}
-	filled, err := m.fill(string(old))
+	filled, err := m.fill(spreadStamp(string(old)))
 	if err != nil {
 		return fmt.Errorf("%s: %w", page, err)
 	}
 	if chart := m.rows.chart(); chart != "" {
 		err = os.WriteFile(chartFile, []byte(chart), 0o644)
 	}
-	return errors.Join(err, os.WriteFile(page, []byte(filled), 0o644))
+	return errors.Join(err, os.WriteFile(page, []byte(gatherStamps(filled)), 0o644))
 }
 
 // describeRun returns the stamp that says what is measured, and where. It refuses a busy machine.
