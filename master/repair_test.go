@@ -87,7 +87,7 @@ func TestRepair(t *testing.T) {
 	}
 	a.locked(func() { a.stuck, a.learned = true, 300 })
 	f.pass(20*time.Second, a, c)
-	f.expect("a copy that is being filled", c.holds() == 1 && strings.Contains(f.get("/vol/status").body, "has 300 of 800 bytes"))
+	f.expect("a copy that is being filled", c.holds() == 1 && strings.Contains(f.get("/vol/status").body, "has 300 B of 800 B"))
 	if info := c.copies()[1]; info.CopyEpoch > 2 || slices.Contains(f.membersOf(1), c.url) {
 		t.Fatalf("%+v", info)
 	}

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/task/outage"
+	"weed/internal/text/amount"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
@@ -147,7 +148,8 @@ func (c *Controller) noteProgress(f *plan.Facts, t *plan.Transfer, bytes, of int
 	if t.Counted += arrived; !t.Made && !t.Tried { // the server had these bytes before
 		arrived = 0
 	}
-	t.Bytes, t.Of, t.Tried, t.Doing = bytes, of, true, fmt.Sprintf("%s has %d of %d bytes", c.term.AddressOf(t.To), bytes, of)
+	t.Bytes, t.Of, t.Tried = bytes, of, true
+	t.Doing = fmt.Sprintf("%s has %s of %s", c.term.AddressOf(t.To), amount.Bytes(uint64(bytes)), amount.Bytes(uint64(of)))
 	if t.Repairs() {
 		c.term.Meters[wire.WorkRepair].Add(now, uint64(arrived))
 	} else if t.Why == plan.ForDrain {
