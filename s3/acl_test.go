@@ -187,3 +187,17 @@ func TestExplain(t *testing.T) {
 	g.as(rootKey, "GET", "/bkt?explain&x-user=bo&x-action=s3:GetObject", "").want(400, "No user has")
 	g.as(reader, "GET", "/bkt?explain&x-user=al&x-action=s3:GetObject", "").want(403, "")
 }
+
+func TestIgnoredACLGrantsNothing(t *testing.T) {
+	g := start(t, Config{IgnoresACLs: true})
+	g.as(rootKey, "PUT", "/new", "", publicRead).want(200, "")
+	g.as(nobody, "GET", "/new", "").want(403, "")
+	g.as(writer, "PUT", "/bkt/own/k", "x", publicRead).want(200, "")
+	g.as(rootKey, "PUT", "/bkt/copy", "", "x-amz-copy-source: bkt/own/k", publicRead).want(200, "")
+	g.as(rootKey, "PUT", "/bkt/own/k?acl", "", publicRead).want(400, "AccessControlListNotSupported")
+	for range 2 {
+		g.as(nobody, "GET", "/bkt/own/k", "").want(403, "")
+		g.as(nobody, "GET", "/bkt/copy", "").want(403, "")
+		g.setOwnership("ObjectWriter").want(200, "")
+	}
+}

@@ -53,7 +53,7 @@ func (c *exchange) audit() {
 	}
 	httpx.Concerns(c.http, string(c.Op)+" "+c.Bucket+"/"+c.Key) // the bucket may be in the host, and the key in a form
 	if c.Op == request.CopyObject || c.Op == request.UploadPartCopy {
-		if from, err := request.CopySource(c.Get("x-amz-copy-source")); err == nil {
+		if from, err := c.Rights.Source(); err == nil {
 			httpx.Concerns(c.http, "from "+from.Bucket+"/"+from.Key)
 		}
 	}

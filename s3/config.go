@@ -28,6 +28,8 @@ type Config struct {
 
 	// DropsSlash lets new buckets drop the leading slash of a key, once all servers know that setting.
 	DropsSlash bool
+	// IgnoresACLs accepts x-amz-acl for a new object or bucket where ACLs are disabled, and grants nothing.
+	IgnoresACLs bool
 
 	Website WebsiteConfig
 
@@ -63,6 +65,8 @@ type Deps struct {
 	Paused func(context.Context) (reason string, err error)
 	// MayStop returns nil if the cluster goes on serving when this machine stops. Without it, the machine never may.
 	MayStop func(context.Context) error
+	// BucketsCreated is called when all of Config.Buckets exist, before a health check passes. It may be nil.
+	BucketsCreated func()
 }
 
 func (d Deps) withDefaults() (Deps, error) {
@@ -77,6 +81,9 @@ func (d Deps) withDefaults() (Deps, error) {
 	}
 	if d.MayStop == nil {
 		d.MayStop = func(context.Context) error { return errors.New("the gateway knows no other machine") }
+	}
+	if d.BucketsCreated == nil {
+		d.BucketsCreated = func() {}
 	}
 	if d.Now == nil {
 		d.Now = time.Now

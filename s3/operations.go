@@ -22,7 +22,7 @@ const slowAfter = 10 * time.Second
 // newOperations gives each package of handlers its dependencies, and joins their operations.
 func (s *Server) newOperations(deps Deps) call.Operations {
 	slow := cmp.Or(s.cfg.SlowAfter, slowAfter)
-	acls := &grants.Translator{Ring: deps.Ring, Anonymous: func() *access.Identity { return deps.Keys.Of("") }}
+	acls := &grants.Translator{Ring: deps.Ring, IgnoresCanned: s.cfg.IgnoresACLs, Anonymous: func() *access.Identity { return deps.Keys.Of("") }}
 	writes := &write.Preparer{Buckets: s.buckets, Settings: s.settings, ACLs: acls}
 	configs := &config.Handlers{Buckets: s.buckets, ACLs: acls, Keys: deps.Keys, Paused: deps.Paused, Day: s.cfg.LifecycleDay, WebsiteURL: s.websiteURL}
 	if names, ok := deps.Keys.(Names); ok {

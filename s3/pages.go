@@ -24,7 +24,7 @@ var pages = map[string]func(*Server, *fasthttp.RequestCtx){
 
 // minioPages keep the health checks that people have. They follow minioHealth, and may have a query.
 var minioPages = map[string]func(*Server, *fasthttp.RequestCtx){
-	"live":         alive,
+	"live":         (*Server).serveStarted,
 	"ready":        (*Server).serveReady,
 	"cluster":      orMaintenance((*Server).serveReady),
 	"cluster/read": orMaintenance((*Server).serveReadable),
@@ -94,6 +94,13 @@ func alive(_ *Server, ctx *fasthttp.RequestCtx) {
 	ctx.Response.SetBodyString("{}")
 }
 
+// serveStarted asks no store, but waits for Config.Buckets: Compose files start their applications when MinIO's "live" passes.
+func (s *Server) serveStarted(ctx *fasthttp.RequestCtx) {
+	s.serveCheck(ctx, func(context.Context) error { return nil })
+}
+
+var errLacksBuckets = errors.New("the buckets that the start asks for do not exist yet: the log says why")
+
 // serveReady says whether the store answers, and takes writes.
 func (s *Server) serveReady(ctx *fasthttp.RequestCtx) { s.serveCheck(ctx, s.buckets.Ping) }
 
@@ -108,7 +115,11 @@ func (s *Server) serveReadable(ctx *fasthttp.RequestCtx) {
 func (s *Server) serveCheck(ctx *fasthttp.RequestCtx, check func(context.Context) error) {
 	limited, cancel := context.WithTimeout(s.life, 2*time.Second)
 	defer cancel()
-	if err := check(limited); err != nil {
+	err := check(limited)
+	if err == nil && s.lacksBuckets.Load() {
+		err = errLacksBuckets
+	}
+	if err != nil {
 		s.log.Debug("not ready", "error", err)
 		ctx.Response.Header.Set("Retry-After", "2")
 		ctx.Response.Header.SetContentType("application/json")
@@ -118,6 +129,8 @@ func (s *Server) serveCheck(ctx *fasthttp.RequestCtx, check func(context.Context
 			text = store.DamageAdvice
 		} else if errors.Is(err, store.ErrDiskFailed) {
 			text = store.ErrDiskFailed.Error()
+		} else if errors.Is(err, errLacksBuckets) {
+			text = err.Error()
 		}
 		ctx.Response.SetBodyString(`{"error":"` + text + `"}`)
 		return

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/valyala/fasthttp"
@@ -16,7 +17,6 @@ import (
 	"weed/internal/bucket/lifecycle"
 	"weed/internal/http/httpx"
 	"weed/internal/security/auth"
-	"weed/internal/task/pause"
 	"weed/s3/access"
 	"weed/s3/cors"
 	"weed/s3/internal/call"
@@ -51,6 +51,9 @@ type Server struct {
 	links    Sites                   // may be nil
 	listener net.Listener
 	mayStop  func(context.Context) error
+
+	lacksBuckets   atomic.Bool // some of Config.Buckets may not exist yet
+	bucketsCreated func()
 
 	websites        *website.Handler
 	websiteListener net.Listener // nil without websites, and until Run listens
@@ -89,7 +92,7 @@ func New(cfg Config, deps Deps) (*Server, error) {
 	}
 	cfg.Guard = &guard
 	s := &Server{cfg: cfg, log: deps.Logger, now: deps.Now, buckets: deps.Buckets, console: deps.Console, filer: deps.Filer, links: deps.Sites, keys: deps.Keys, ring: deps.Ring, listener: deps.Listener,
-		verifier: signature.New(deps.Keys), mayStop: deps.MayStop, ready: make(chan struct{}),
+		verifier: signature.New(deps.Keys), mayStop: deps.MayStop, bucketsCreated: deps.BucketsCreated, ready: make(chan struct{}),
 		defaultCORS: cors.Default(cfg.Origins), documents: httpx.NewBudget(documentBudgetBytes, 0), parsers: make(chan struct{}, parsersAtOnce)}
 	s.cfg.LifecycleDay = cmp.Or(cfg.LifecycleDay, lifecycle.Day)
 	s.settings = settings.NewCache(deps.Buckets, deps.Now, s.cfg.LifecycleDay)
@@ -131,7 +134,7 @@ func (s *Server) Run(ctx context.Context) error {
 
 	beside, stop := context.WithCancel(ctx)
 	var group sync.WaitGroup
-	group.Go(func() { s.makeBuckets(beside) })
+	s.beginBuckets(beside, &group)
 	maxConns := s.cfg.MaxConns
 	if s.websiteListener != nil { // the visitors of a site must not take the connections of S3 clients
 		maxConns = max(cmp.Or(maxConns, httpx.DefaultMaxConns())/2, 1)
@@ -182,20 +185,4 @@ func (s *Server) createBucket(ctx context.Context, name string, b objects.Bucket
 		s.log.Warn("a new bucket keeps the leading slash of a key: run weed bucket slash -drop for it later", "bucket", name, "reason", refusal)
 	}
 	return there, err
-}
-
-// makeBuckets makes those of the configuration. It tries until the store takes them: clients may be waiting for them.
-func (s *Server) makeBuckets(ctx context.Context) {
-	for _, name := range s.cfg.Buckets {
-		for wait := time.Second; ; wait = min(2*wait, time.Minute) {
-			_, err := s.createBucket(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})
-			if err == nil || errors.Is(err, objects.ErrBucketExists) {
-				break
-			}
-			s.log.Warn("a bucket was not created: trying again", "bucket", name, "error", err)
-			if !pause.For(ctx, wait) {
-				return
-			}
-		}
-	}
 }

@@ -80,7 +80,7 @@ func (h *Handlers) describeBucketACL(c *call.Request, b *objects.Bucket) error {
 	}
 	list, err := h.ACLs.FromHeaders(c, b.Owner, b.Owner)
 	switch {
-	case err != nil || len(list.Beyond(b.Owner)) == 0:
+	case err != nil || len(list.Beyond(b.Owner)) == 0, b.Ownership == "" && h.ACLs.Ignores(c):
 		return err
 	case b.Ownership == "":
 		return s3err.InvalidBucketACLWithObjectOwnership

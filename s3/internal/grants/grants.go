@@ -20,6 +20,13 @@ import (
 type Translator struct {
 	Ring      *keyring.Ring           // has the ids of users; nil if every id is a name
 	Anonymous func() *access.Identity // returns the identity of unsigned requests
+	// IgnoresCanned accepts x-amz-acl for a new object or bucket where ACLs are disabled.
+	IgnoresCanned bool
+}
+
+// Ignores reports whether a request succeeds without its ACL where ACLs are disabled. A request that only sets an ACL never does.
+func (t *Translator) Ignores(c *call.Request) bool {
+	return t.IgnoresCanned && c.Get("x-amz-acl") != "" && c.Op != "PutObjectAcl" && c.Op != "PutBucketAcl"
 }
 
 // FromHeaders returns the list that the headers ask for, or nil.
@@ -72,7 +79,7 @@ func (t *Translator) Stored(c *call.Request, list acl.List, owner string, public
 		return "", s3err.AccessDenied.Because("The bucket's public access block refuses public ACLs.")
 	case c.In.Ownership != "":
 		return list.Encode(owner), nil
-	case len(others) == 0:
+	case len(others) == 0, t.Ignores(c): // nothing is stored, so enabling ACLs later opens nothing
 		return "", nil
 	case slices.Equal(others, acl.List{{Group: acl.AllUsers, Permission: acl.Read}}) && access.Allowed(t.Anonymous(), c.In.Policy, publicOp, c.Bucket, c.Key):
 		return "", nil // applications send public-read with every upload, and here it grants nothing new

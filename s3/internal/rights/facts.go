@@ -108,10 +108,7 @@ func (r *requestFacts) Fact(key string) (value string, found bool) {
 		value = r.askedEncryption(key[len("s3:"):])
 		return value, value != ""
 	case "s3:x-amz-copy-source":
-		if r.source != nil {
-			return r.source.Bucket + "/" + r.source.Key, true
-		}
-		from, err := request.CopySource(r.Get("x-amz-copy-source")) // a source has many spellings, and a policy names one
+		from, err := r.copySource() // a source has many spellings, and a policy names one
 		return from.Bucket + "/" + from.Key, err == nil
 	}
 	switch name := strings.TrimPrefix(key, "s3:"); {
@@ -122,6 +119,13 @@ func (r *requestFacts) Fact(key string) (value string, found bool) {
 		return value, value != ""
 	}
 	return r.askedFor().fact(key, r.Now)
+}
+
+func (r *requestFacts) copySource() (request.Source, error) {
+	if r.source != nil {
+		return *r.source, nil
+	}
+	return request.CopySource(r.Get(arg.CopySource))
 }
 
 func (r *requestFacts) signatureFact(key string) (value string, found bool) {

@@ -104,8 +104,21 @@ func (j *Judge) Admit() bool {
 		j.facts.provisional = true
 		return true
 	}
-	return a.allowed
+	return a.allowed || j.admitsSpacedSource()
 }
+
+// admitsSpacedSource tries the second reading of a copy source with a +. The handler calls AdmitWithSource for the reading that it takes.
+func (j *Judge) admitsSpacedSource() bool {
+	if j.facts.source != nil || j.Op != request.CopyObject && j.Op != request.UploadPartCopy {
+		return false
+	}
+	defer func() { j.facts.source = nil }()
+	from, found := arg.SpacedSource(j.Get(arg.CopySource))
+	return found && j.AdmitWithSource(from)
+}
+
+// Source returns the source of a copy, as it was judged.
+func (j *Judge) Source() (request.Source, error) { return j.facts.copySource() }
 
 // AdmitWithSource repeats Admit for a copy that reads another key than its header names. A policy's condition must see the key that is read.
 func (j *Judge) AdmitWithSource(from request.Source) bool {

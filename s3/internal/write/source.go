@@ -32,7 +32,7 @@ func (p *Preparer) FindSource(c *call.Request) (from Source, err error) {
 	if a := c.Body.Algorithm(); a != 0 { // S3 has no such field for copies, and the client must not take the copy for checked
 		return from, s3err.InvalidRequest.Because("A copy takes no %s. Ask for its checksum with x-amz-checksum-algorithm.", a.Header())
 	}
-	if from.Source, err = request.CopySource(c.Get("x-amz-copy-source")); err != nil {
+	if from.Source, err = request.CopySource(c.Get(arg.CopySource)); err != nil {
 		return from, err
 	}
 	from.Bucket, from.Key = strings.Clone(from.Bucket), strings.Clone(from.Key) // stores may keep them, and the request's buffer is reused
@@ -44,7 +44,14 @@ func (p *Preparer) FindSource(c *call.Request) (from Source, err error) {
 		c.Ctx = objects.Judged(c.Ctx, &in.Bucket, nil)
 	}
 	from.in = in
-	if used := in.KeyFor(from.Key); used != from.Key {
+	used := in.KeyFor(from.Key)
+	spaced, hasPlus := arg.SpacedSource(c.Get(arg.CopySource))
+	if hasPlus {
+		if used, err = p.chooseKey(c, from, in.KeyFor(spaced.Key), used); err != nil {
+			return from, err
+		}
+	}
+	if hasPlus || used != from.Key {
 		from.Key = used
 		if !c.Rights.AdmitWithSource(from.Source) {
 			return from, s3err.AccessDenied
@@ -57,6 +64,38 @@ func (p *Preparer) FindSource(c *call.Request) (from Source, err error) {
 		err = objects.CheckVersionID(from.VersionID)
 	}
 	return from, err
+}
+
+// chooseKey decides what a + in a copy source means. AWS reads a space, and s5cmd relies on that. MinIO reads a plus sign, and
+// applications that do not encode their keys rely on that. So the literal key counts only if the client finds no key with spaces.
+func (p *Preparer) chooseKey(c *call.Request, from Source, spaced, literal string) (string, error) {
+	if hasLiteral, err := p.finds(c, from, literal); err != nil || !hasLiteral {
+		return spaced, err
+	}
+	if hasSpaced, err := p.finds(c, from, spaced); err != nil || !hasSpaced {
+		return literal, err
+	}
+	if from.Bucket == c.Bucket && literal == c.Key { // a change of metadata must not replace the content
+		return "", arg.Invalid(arg.CopySource, "The copy source can mean the target or another object: write a space as %20, and a plus sign as %2B")
+	}
+	return spaced, nil
+}
+
+// finds reports whether the client could copy a key. An object that the client may not read counts as missing, so the choice reveals nothing.
+func (p *Preparer) finds(c *call.Request, from Source, key string) (bool, error) {
+	from.Key = key
+	if !c.Rights.AdmitWithSource(from.Source) || c.Rights.AdmitSource(from.in, key, from.VersionID) != nil {
+		return false, nil
+	}
+	o, err := p.Buckets.Versions().Head(c.Ctx, from.Bucket, key, from.VersionID)
+	if isMissing(err) {
+		return false, nil
+	}
+	return err == nil && from.Permit(c, o) == nil, err
+}
+
+func isMissing(err error) bool {
+	return errors.Is(err, objects.ErrNoKey) || errors.Is(err, objects.ErrNoVersion) || errors.Is(err, objects.ErrDeleteMarker)
 }
 
 // Permit checks that the client may read the source. o is nil if the source is missing.
@@ -93,8 +132,7 @@ func (p *Preparer) OpenSource(ctx context.Context, c *call.Request, from *Source
 		}
 		return start, length, err
 	})
-	missing := errors.Is(err, objects.ErrNoKey) || errors.Is(err, objects.ErrNoVersion) || errors.Is(err, objects.ErrDeleteMarker)
-	if missing && from.Permit(c, nil) != nil {
+	if isMissing(err) && from.Permit(c, nil) != nil {
 		err = s3err.AccessDenied
 	} else if errors.Is(err, objects.ErrDeleteMarker) {
 		err = s3err.InvalidRequest.Because("The source of a copy request may not specifically refer to a delete marker by version id.")

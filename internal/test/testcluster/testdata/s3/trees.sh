@@ -43,6 +43,7 @@ for client in aws rclone s5cmd s3cmd; do
 	link=$("link_$client" "${there}f 2+ü.txt")
 	[[ $(curl -sS --cacert "$AWS_CA_BUNDLE" "$link") == changed ]]
 	[[ $client != s3cmd ]] || s3cmd --config=.s3cfg --quiet mv "${there}f 2+ü.txt" "${there}moved"
+	[[ $client != s5cmd ]] || "${s5[@]}" mv "${there}f 2+ü.txt" "${there}moved" > /dev/null
 	[[ $client != aws || -z $(aws s3 sync --dryrun --delete back "$there") ]]
 	"${s5[@]}" rm "$there*" > /dev/null
 	rm -r back
