@@ -2,10 +2,17 @@ package cmd
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"weed/client"
+	"weed/cmd/internal/cli"
 	"weed/cmd/internal/local"
 	"weed/cmd/internal/node"
 	"weed/internal/text/spelling"
@@ -32,4 +39,22 @@ func adviceStyle(flags *pflag.FlagSet, masters string, found *local.Store) spell
 		}
 	}
 	return spelling.Style{EverydayFlags: strings.Join(given, " "), ToolFlags: strings.Join(append(added, given...), " ")}
+}
+
+// withLocalStores adds the right command lines to the error of a tool that has missed its store at the default of -master. The tool does
+// not go there by itself, because a script must never reach another store.
+func withLocalStores(ctx context.Context, command *cobra.Command, typed []string, err error) error {
+	missed := errors.Is(err, errDisplaced) || errors.As(err, new(*client.NoMasterError))
+	if !missed || !slices.Contains([]string{"shell", "backup", "restore", "trace"}, command.Name()) || namesServer(command) {
+		return err
+	}
+	stores, _ := local.All(ctx) // the first error counts
+	for _, s := range stores {
+		words := []string{"weed", cli.ShownLine(typed), "-master=" + spelling.Quote(s.Master)}
+		if s.Secret != "" && !command.Flags().Changed("secretFile") && !node.HasSecretVariable() {
+			words = append(words, "-secretFile="+spelling.Quote(cmp.Or(s.SecretFile, "FILE")))
+		}
+		err = fmt.Errorf("%w; for the store in %s, run: %s", err, s.Dirs, strings.Join(words, " "))
+	}
+	return err
 }

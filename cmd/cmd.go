@@ -92,7 +92,7 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		root.SetArgs(args)
 		command, err = root.ExecuteContextC(ctx)
-		err = errors.Join(given.Explain(err), helpErr)
+		err = errors.Join(given.Explain(withLocalStores(ctx, command, typed, err)), helpErr)
 	}
 	writeNotes(stderr, &notes)
 	return report(ctx, stderr, command, typed, err)

@@ -40,7 +40,7 @@ func localServers(proc string) (targets []healthTarget, err error) {
 		if _, isChild := child.WithoutTitle(args[1:]); isChild || bytes.Contains(environment, []byte("\x00"+child.Variable+"=")) {
 			continue // its parent has the same flags
 		}
-		ports, err := portsOf(args[1:], settings.Process{Environment: strings.Split(string(environment), "\x00"), Dir: filepath.Join(process, "cwd"), Foreign: true})
+		ports, err := portsOf(proc, args[1:], settings.Process{Environment: strings.Split(string(environment), "\x00"), Dir: filepath.Join(process, "cwd"), Foreign: true})
 		if err != nil {
 			return nil, fmt.Errorf("can't read the settings of process %s, so give its host:port: %w", filepath.Base(process), err)
 		}
@@ -57,7 +57,7 @@ func localServers(proc string) (targets []healthTarget, err error) {
 }
 
 // portsOf returns the ports that weed opens when it is started with args.
-func portsOf(args []string, p settings.Process) (targets []healthTarget, err error) {
+func portsOf(proc string, args []string, p settings.Process) (targets []healthTarget, err error) {
 	if line, err := translateMinIO(newRoot(), args, p); err != nil {
 		return nil, err
 	} else if line != nil {
@@ -68,6 +68,9 @@ func portsOf(args []string, p settings.Process) (targets []healthTarget, err err
 		return nil, err
 	}
 	flags := command.Flags()
+	if err := node.FollowMoves(proc, flags); err != nil {
+		return nil, err
+	}
 	disks, _ := flags.GetString("disks") // only weed server has it
 	peers, _ := flags.GetString("peers") // the same
 	flags.VisitAll(func(f *pflag.Flag) {
@@ -79,7 +82,7 @@ func portsOf(args []string, p settings.Process) (targets []healthTarget, err err
 			target := healthTarget{name: role + " at " + at, url: url.URL{Host: at, Path: "/readyz"}}
 			if f.Name == "master.port" && disks != "" && peers == "" {
 				for seat := range diskset.ManySeats {
-					target.seats = append(target.seats, net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(port+1+seat)))
+					target.seats = append(target.seats, net.JoinHostPort(node.HostOf(flags, f), strconv.Itoa(node.FirstSeatPort(flags)+seat)))
 				}
 			}
 			targets = append(targets, target)

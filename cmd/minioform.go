@@ -89,7 +89,8 @@ func normalise(root *cobra.Command, args []string, notes io.Writer) (*cobra.Comm
 		notes = io.Discard
 	}
 	root.SetErr(notes)
-	line, err := translateMinIO(root, args, settings.Process{Environment: os.Environ()})
+	process := settings.Process{Environment: os.Environ()}
+	line, err := translateMinIO(root, args, process)
 	if err == nil && line != nil && line.Key[0] != "" {
 		err = errors.Join(os.Setenv("MINIO_ROOT_USER", line.Key[0]), os.Setenv("MINIO_ROOT_PASSWORD", line.Key[1]))
 	}
@@ -103,6 +104,12 @@ func normalise(root *cobra.Command, args []string, notes io.Writer) (*cobra.Comm
 		}
 	} else if slices.Equal(args, []string{"server"}) && os.Getenv("MINIO_VOLUMES") != "" { // this line has always meant ./data
 		fmt.Fprintln(notes, "weed server: MINIO_VOLUMES is not used: give its directories as arguments, or add --address :9000")
+	}
+	if advice := minioform.UnusedBuckets(process); line == nil && advice != "" {
+		// The start reports wrong settings.
+		if command, _ := readServerLine(args, process); command != nil && command.Name() == "server" && !command.Flags().Changed("s3.buckets") {
+			fmt.Fprintln(notes, "weed server:", advice)
+		}
 	}
 	return cli.Normalise(root, args)
 }

@@ -62,3 +62,14 @@ func TestMistypedCommandStartsNoStore(t *testing.T) {
 		}
 	}
 }
+
+func TestUnusedDefaultBucketsAreReported(t *testing.T) {
+	t.Setenv("MINIO_DEFAULT_BUCKETS", "one:public,two")
+	for line, want := range map[string]bool{"server -dir=/data -s3": true, "server -s3 -s3.buckets=one": false, "server /data": false, "health": false} {
+		var notes strings.Builder
+		_, _, err := normalise(newRoot(), strings.Fields(line), &notes)
+		if err != nil || strings.Contains(notes.String(), "Or add -s3.buckets=one,two") != want {
+			t.Errorf("weed %s: %q, %v", line, notes.String(), err)
+		}
+	}
+}

@@ -17,8 +17,8 @@ func newServer() *cobra.Command {
 		Example: "weed server -dir=./data -volume.max=20\n" +
 			"weed server -dir=./data -s3\n" +
 			"weed server -dir=./data -s3 -ip=10.0.0.1 -closed\n" +
-			"weed server -disks='/mnt/d{1...4}' -s3\n" +
-			"weed server -dir=/data -ip=10.0.0.1 -peers=10.0.0.1,10.0.0.2,10.0.0.3 -secretFile=cluster.secret -s3 -filer\n" +
+			"weed server -disks='/mnt/d{1...4}' -survive=1 -s3\n" +
+			"weed server -dir=/data -ip=10.0.0.1 -peers=10.0.0.1,10.0.0.2,10.0.0.3 -survive=1 -secretFile=cluster.secret -s3 -filer\n" +
 			"weed server /data --console-address=:9001",
 		Args: cli.NoArgs,
 	})

@@ -82,14 +82,25 @@ func (f *loginFlags) useSecretOf(s *local.Store) (err error) {
 // useSecretAtDefault takes the secret of the server at the default of -master, if no other secret is found. The commands that
 // have this default do not search further, because scripts rely on it. A flag that names a server turns the search off.
 func (f *loginFlags) useSecretAtDefault(cmd *cobra.Command) error {
-	if slices.ContainsFunc([]string{"master", "server", "filer", "s3"}, cmd.Flags().Changed) {
+	if namesServer(cmd) {
 		return nil
 	}
 	if s, err := f.Find(); s != nil || err != nil {
 		return nil //nolint:nilerr // the commands that need the secret report it
 	}
+	stores, _ := local.All(cmd.Context()) // another server that hangs must not stop a script
+	if slices.ContainsFunc(stores, func(s local.Store) bool { return s.Displaced }) {
+		return errDisplaced
+	}
 	if s, found := local.At(cmd.Context(), defaultMaster); found {
 		return f.useSecretOf(&s)
 	}
 	return nil
+}
+
+// errDisplaced stops a command that relies on the default of -master. The order of their starts has decided which store is there.
+var errDisplaced = errors.New("a store on this machine has left port 9333 to another program, so the command needs -master")
+
+func namesServer(cmd *cobra.Command) bool {
+	return slices.ContainsFunc([]string{"master", "server", "filer", "s3"}, cmd.Flags().Changed)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"weed/client"
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/local"
 	"weed/internal/cluster/live"
 	"weed/internal/ops/follow"
 	"weed/internal/text/termtext"
@@ -33,7 +35,7 @@ func newTrace() *cobra.Command {
 		Short: "Show the live requests of all S3 gateways and filers.",
 		Long: "Show each S3 and filer request when it ends: its user, operation and status, where the time went, and the reason for a failure. " +
 			"The trace needs the secret of the cluster, or the key of a user with the action Admin. Servers that can't be traced, and the " +
-			"number of dropped requests, are reported on stderr. Ctrl-C ends the trace.",
+			"number of dropped requests, are reported on stderr. Without -master, the trace finds its store as weed status does. Ctrl-C ends the trace.",
 		Example: "weed trace -errors -bucket=photos",
 		Args:    cli.NoArgs,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
@@ -56,11 +58,11 @@ func (f *traceFlags) run(cmd *cobra.Command) (err error) {
 	if f.filter.Slower < 0 || f.duration < 0 {
 		return cli.UsageErrorf("-slower and -for can't be negative")
 	}
-	addresses, err := cli.ParseMasters(f.masters)
-	if err != nil {
+	if err := f.findStore(cmd); err != nil {
 		return err
 	}
-	if err := f.login.useSecretAtDefault(cmd); err != nil {
+	addresses, err := cli.ParseMasters(f.masters)
+	if err != nil {
 		return err
 	}
 	known, err := f.login.config(addresses)
@@ -95,6 +97,22 @@ func (f *traceFlags) run(cmd *cobra.Command) (err error) {
 	out := &tracePrinter{out: cmd.OutOrStdout(), notes: cmd.ErrOrStderr(), asJSON: f.asJSON, stop: stop}
 	err = follow.Run(ctx, cfg, out)
 	return errors.Join(nameServer(err), out.failed)
+}
+
+// findStore chooses the store that weed status would show, which is safe because a trace changes nothing. Otherwise the default of -master stays.
+func (f *traceFlags) findStore(cmd *cobra.Command) error {
+	if namesServer(cmd) {
+		return nil
+	}
+	if masters := os.Getenv(masterVariable); masters != "" {
+		f.masters = masters
+		return nil
+	}
+	if s, err := local.Find(cmd.Context()); err == nil {
+		f.masters = s.Master
+		return f.login.useSecretOf(&s)
+	}
+	return f.login.useSecretAtDefault(cmd)
 }
 
 // hostPortOf takes the scheme off an address that may be a URL.

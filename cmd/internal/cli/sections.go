@@ -11,7 +11,7 @@ import (
 
 // mainFlags are the flags of each server that most people need. The help shows them first, in this order.
 var mainFlags = map[string]string{
-	"server": "dir disks s3 filer ip peers closed secretFile s3.port s3.buckets backup.to configFile",
+	"server": "dir disks survive s3 filer ip peers closed secretFile s3.port s3.buckets backup.to configFile",
 	"master": "mdir ip port peers defaultReplication secretFile configFile",
 	"volume": "dir master ip port max dataCenter rack machine secretFile configFile",
 	"filer":  "dir master ip port peers s3 secretFile configFile",
@@ -28,7 +28,7 @@ var sharedSubjects = []subject{
 	{"Websites", "website s3.website"},
 	{"Backups", "backup"},
 	{"Access", "open secretOptional tls readTokens whiteList trustedProxies allowedOrigins"},
-	{"Network and operation", "ip idleTimeout pulseSeconds consul seaweedAnswers acceptMissingState disks accessLog auditLog cpuprofile memprofile"},
+	{"Network and operation", "ip movePorts idleTimeout pulseSeconds consul seaweedAnswers acceptMissingState disks accessLog auditLog cpuprofile memprofile"},
 	{"Metadata in a database", "postgres redis cassandra filer.postgres filer.redis filer.cassandra"},
 }
 

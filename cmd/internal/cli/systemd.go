@@ -7,22 +7,36 @@ import (
 	"os"
 	"sync"
 	"syscall"
+	"time"
 )
 
-// NotifyStarted tells systemd that the start has succeeded, if the unit waits for that.
-func NotifyStarted() error {
+// Systemd is the socket of a unit that waits for the start, or "".
+type Systemd string
+
+// TakeSystemd takes the socket out of the environment, because children have nothing to report.
+func TakeSystemd() Systemd {
 	const variable = "NOTIFY_SOCKET"
 	socket := os.Getenv(variable)
-	if socket == "" {
-		return nil
-	}
-	_ = os.Unsetenv(variable) // children have nothing to report; the name is valid
-	conn, err := net.Dial("unixgram", socket)
+	_ = os.Unsetenv(variable) // the name is valid
+	return Systemd(socket)
+}
+
+// Ready says that the start has succeeded.
+func (s Systemd) Ready() error { return s.send("READY=1") }
+
+// Extend lets the start last for at least this time from now.
+func (s Systemd) Extend(by time.Duration) error {
+	return s.send(fmt.Sprint("EXTEND_TIMEOUT_USEC=", by.Microseconds()))
+}
+
+func (s Systemd) send(message string) error {
+	conn, err := net.Dial("unixgram", string(s))
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	_, err = conn.Write([]byte("READY=1"))
+	_ = conn.SetDeadline(time.Now().Add(10 * time.Second)) // a full queue must not block the server's end
+	_, err = conn.Write([]byte(message))
 	return err
 }
 

@@ -17,7 +17,7 @@ func TestNotifyStarted(t *testing.T) {
 	}
 	defer systemd.Close()
 	t.Setenv("NOTIFY_SOCKET", path)
-	if err := NotifyStarted(); err != nil || os.Getenv("NOTIFY_SOCKET") != "" {
+	if err := TakeSystemd().Ready(); err != nil || os.Getenv("NOTIFY_SOCKET") != "" {
 		t.Fatalf("%v, and children inherit %q", err, os.Getenv("NOTIFY_SOCKET"))
 	}
 	got := make([]byte, 100)

@@ -160,6 +160,20 @@ func ForShell(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
+// ShownLine returns arguments as one types them, without their passwords.
+func ShownLine(args []string) string {
+	words := make([]string, len(args))
+	for i, arg := range args {
+		arg = HidePasswordsOf(args, arg) // before quotes change its text
+		if name, value, hasValue := strings.Cut(arg, "="); hasValue && strings.HasPrefix(arg, "-") {
+			words[i] = ForShell(name) + "=" + ForShell(value)
+		} else {
+			words[i] = ForShell(arg)
+		}
+	}
+	return strings.Join(words, " ")
+}
+
 // MastersFlag adds -master. released is the name that the flag had in this command before, or "".
 func MastersFlag(flags *pflag.FlagSet, list *string, released string) {
 	flags.StringVar(list, "master", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")

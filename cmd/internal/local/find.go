@@ -51,9 +51,15 @@ func users() []int {
 	return all
 }
 
-func find(ctx context.Context, uids []int) (Store, error) {
-	var stores []Store
-	advice := "start one with weed server, or run this command as the user of the server"
+// All returns the stores among which Find chooses.
+func All(ctx context.Context) ([]Store, error) {
+	stores, _, err := list(ctx, users())
+	return stores, err
+}
+
+// list also returns what helps if there is no store.
+func list(ctx context.Context, uids []int) (stores []Store, advice string, err error) {
+	advice = "start one with weed server, or run this command as the user of the server"
 	if unit := enabledUnit(unitsDir); unit != "" { // a second server, as another user, would only hide that this one has failed
 		advice = "the unit " + unit + " does not run: journalctl -e -u " + unit + " says why, and sudo systemctl start " + unit + " starts it"
 	}
@@ -68,11 +74,19 @@ func find(ctx context.Context, uids []int) (Store, error) {
 			switch s, err := ask(ctx, socket); {
 			case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, fs.ErrNotExist): // its server has ended
 			case err != nil: // to go on could choose the wrong one of two stores
-				return Store{}, fmt.Errorf("a server on this machine does not respond (%w): name the store with -master=host:port and -secretFile", err)
+				return nil, "", fmt.Errorf("a server on this machine does not respond (%w): name the store with -master=host:port and -secretFile", err)
 			case s.Peers == "" || !slices.ContainsFunc(stores, func(had Store) bool { return had.Peers == s.Peers && had.Secret == s.Secret }):
 				stores = append(stores, s)
 			}
 		}
+	}
+	return stores, advice, nil
+}
+
+func find(ctx context.Context, uids []int) (Store, error) {
+	stores, advice, err := list(ctx, uids)
+	if err != nil {
+		return Store{}, err
 	}
 	switch len(stores) {
 	case 0:

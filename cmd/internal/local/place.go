@@ -36,6 +36,8 @@ type Store struct {
 	Dirs       string `json:"dirs"` // as people know them
 	Secret     string `json:"secret,omitempty"`
 	SecretFile string `json:"secretFile,omitempty"`
+	// Displaced says that the master has left its default port to another program, without a flag that names a port.
+	Displaced bool `json:"displaced,omitempty"`
 }
 
 // dirOf returns the directory of a user's servers. /dev/shm is in memory. Unlike /tmp, it is writable in a read-only container, and

@@ -71,16 +71,7 @@ func Translate(args []string, p settings.Process, server Server) (*Line, error) 
 		}
 	}
 	f.Args = append(f.Args, f.ours...)
-	words := make([]string, len(f.Args))
-	for i, arg := range f.Args {
-		arg = cli.HidePasswordsOf(f.ours, arg) // before quotes change its text
-		if name, value, hasValue := strings.Cut(arg, "="); hasValue {
-			words[i] = cli.ForShell(name) + "=" + cli.ForShell(value)
-		} else {
-			words[i] = cli.ForShell(arg)
-		}
-	}
-	f.Notes = slices.Insert(f.Notes, 0, "MinIO's command line means here: weed "+strings.Join(words, " "))
+	f.Notes = slices.Insert(f.Notes, 0, "MinIO's command line means here: weed "+cli.ShownLine(f.Args))
 	return &f.Line, nil
 }
 
@@ -130,6 +121,13 @@ func (f *form) refuseCommand(server Server) error {
 }
 
 func (f *form) add(flags ...string) { f.Args = append(f.Args, flags...) }
+
+// addUnlessGiven turns a switch on, unless the user has set it.
+func (f *form) addUnlessGiven(name string) {
+	if f.given[name] == "" {
+		f.add("-" + name)
+	}
+}
 
 func (f *form) note(format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf(format, args...))
@@ -191,7 +189,15 @@ func (f *form) listen() error {
 	}
 	f.add("-s3.dropSlash")
 	f.placeConsole(console, own, closedBy)
-	f.add("-master.port="+consolePort, "-readTokens")
+	if f.options["console-address"]+f.variable("MINIO_CONSOLE_ADDRESS")+f.given["master.port"] != "" {
+		f.add("-master.port=" + consolePort)
+	}
+	f.add("-readTokens")
+	f.addUnlessGiven("s3.ignoreAcls")
+	f.addUnlessGiven("s3.bucketDirs")
+	if f.given["peers"] == "" && f.given["s3"] != "false" { // MinIO opens no other ports, so its users have not kept ours free
+		f.addUnlessGiven("movePorts")
+	}
 	return nil
 }
 
@@ -249,6 +255,20 @@ func (f *form) findCertificate() error {
 		f.add("-tls.cert="+cert, "-tls.key="+filepath.Join(dir, "private.key"))
 	} else {
 		f.note("%s has no public.crt, so MinIO's settings turn no TLS on. --certs-dir names another directory", dir)
+	}
+	entries, _ := os.ReadDir(f.path(dir)) // a directory that can't be read was reported above
+	for _, entry := range entries {
+		below := filepath.Join(dir, entry.Name())
+		if entry.Name() == "CAs" {
+			if authorities, _ := os.ReadDir(f.path(below)); len(authorities) > 0 {
+				f.note("the authorities in %s are not used: name that directory in SSL_CERT_DIR", below)
+			}
+			continue
+		}
+		// Kubernetes keeps the files of a mounted secret in directories that begin with two dots.
+		if _, err := os.Stat(f.path(filepath.Join(below, "public.crt"))); !strings.HasPrefix(entry.Name(), "..") && (err == nil || os.IsPermission(err)) {
+			f.note("the certificate in %s is not used: weed serves one certificate. Give --certs-dir %[1]s, or put a certificate for all names into %s", below, dir)
+		}
 	}
 	return nil
 }

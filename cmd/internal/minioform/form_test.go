@@ -25,12 +25,12 @@ func (plainServer) CommandFor(string) string         { return "" }
 func TestTranslate(t *testing.T) {
 	dir := t.TempDir()
 	testfiles.Write(t, filepath.Join(dir, "certs/public.crt"), nil)
-	const usual = "-s3 -s3.port=9000 -s3.ip.bind=0.0.0.0 -s3.dropSlash -ip.bind=0.0.0.0 -master.port=9333 -readTokens -s3.allowedOrigins=*"
+	const usual = "-s3 -s3.port=9000 -s3.ip.bind=0.0.0.0 -s3.dropSlash -ip.bind=0.0.0.0 -readTokens -s3.ignoreAcls -s3.bucketDirs -movePorts -s3.allowedOrigins=*"
 	for _, c := range []struct{ line, variables, want string }{
 		{"server /data", "", "server -dir=/data " + usual},
 		{"minio --quiet server /data -filer -v 1", "", "server -dir=/data " + usual + " -filer -v 1"},
 		{`server /data --console-address ":9001"`, "", "-ip.bind=0.0.0.0 -master.port=9001 "},
-		{"server --address 127.0.0.1:1 /data", "", "-s3.port=1 -s3.ip.bind=127.0.0.1 -s3.dropSlash -ip=127.0.0.1 -master.port=9333"},
+		{"server --address 127.0.0.1:1 /data", "", "-s3.port=1 -s3.ip.bind=127.0.0.1 -s3.dropSlash -ip=127.0.0.1 -readTokens"},
 		{"server --json", "MINIO_VOLUMES=/data MINIO_ADDRESS=:2", "-logFormat=json -dir=/data -s3 -s3.port=2 "},
 		{"server /data", "MINIO_BROWSER=off", "-ip=127.0.0.1 "},
 		{"server /data --certs-dir certs", "", "-tls.cert=certs/public.crt -tls.key=certs/private.key"},
@@ -63,6 +63,17 @@ func TestTranslate(t *testing.T) {
 func TestMissingCertificateIsReported(t *testing.T) {
 	line, err := translate("", "server /data", "")
 	if err != nil || !strings.Contains(strings.Join(line.Notes, "\n"), "/nowhere/.minio/certs has no public.crt") {
+		t.Errorf("%+v, %v", line, err)
+	}
+}
+
+func TestUnusedCertificatesAreNamed(t *testing.T) {
+	dir := t.TempDir()
+	for _, name := range []string{"public.crt", "example.com/public.crt", "CAs/own.crt", "..data/public.crt"} {
+		testfiles.Write(t, filepath.Join(dir, "certs", name), nil)
+	}
+	line, err := translate(dir, "server /data --certs-dir certs", "")
+	if err != nil || len(line.Notes) != 3 || !strings.Contains(line.Notes[1], "certs/CAs are not used") || !strings.Contains(line.Notes[2], "certs/example.com is not used") {
 		t.Errorf("%+v, %v", line, err)
 	}
 }

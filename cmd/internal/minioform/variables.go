@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/settings"
 	"weed/internal/text/plaintext"
 )
 
@@ -63,6 +64,14 @@ func (f *form) readVariables() error {
 	if domains := f.variable("MINIO_DOMAIN"); domains != "" {
 		f.add("-s3.domainName=" + domains)
 	}
+	if buckets := f.defaultBuckets(); buckets != "" {
+		f.add("-s3.buckets=" + buckets)
+	}
+	return nil
+}
+
+// defaultBuckets returns the buckets of Bitnami's variable as a comma list.
+func (f *form) defaultBuckets() string {
 	buckets := cli.SplitList(strings.NewReplacer(" ", ",", ";", ",").Replace(f.variable("MINIO_DEFAULT_BUCKETS")))
 	for i, bucket := range buckets {
 		if name, policy, _ := strings.Cut(bucket, ":"); name != bucket {
@@ -70,10 +79,17 @@ func (f *form) readVariables() error {
 			f.note("the bucket %s is created private, and not with the policy %s: see docs/tasks/public-bucket.md", name, policy)
 		}
 	}
-	if len(buckets) > 0 {
-		f.add("-s3.buckets=" + strings.Join(buckets, ","))
+	return strings.Join(buckets, ",")
+}
+
+// UnusedBuckets returns advice for a server that is not in MinIO's form, or "". Compose files for Bitnami's image have no command.
+func UnusedBuckets(p settings.Process) string {
+	buckets := (&form{process: p}).defaultBuckets()
+	if buckets == "" {
+		return ""
 	}
-	return nil
+	return `MINIO_DEFAULT_BUCKETS is not used without MinIO's command line. In a Compose file, write "command: server /data --console-address :9001", ` +
+		"and mount the volume at /data. Or add -s3.buckets=" + cli.ForShell(buckets)
 }
 
 // allowOrigins lets all pages use the buckets, as MinIO does, unless the user has named origins.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
+	"weed/cmd/internal/moveport"
 	"weed/cmd/internal/supervisor"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/group"
@@ -29,6 +31,7 @@ import (
 const (
 	sameDeviceFlag = "disks.sameDevice"
 	fastFlag       = "disks.metadata"
+	seatPortFlag   = "disks.masterPort"
 	// LoneSeats is the least number of masters, and of copies of the metadata, on a machine without peers.
 	LoneSeats = diskset.FewSeats
 )
@@ -37,6 +40,7 @@ const (
 type disksFlags struct {
 	list, fast string
 	sameDevice bool
+	seatPort   int
 }
 
 func (f *disksFlags) register(flags *pflag.FlagSet) {
@@ -44,6 +48,7 @@ func (f *disksFlags) register(flags *pflag.FlagSet) {
 		"'/mnt/d{1...4}'. One machine needs three disks or more. The flag changes the default replication to 001.")
 	flags.StringVar(&f.fast, fastFlag, "", "A comma `list` of directories on SSDs, for the metadata of a store with -disks. Each gets one copy of the metadata, "+
 		"and no volumes. One is enough for fast reads. The copies of an existing store move while it serves.")
+	flags.IntVar(&f.seatPort, seatPortFlag, 0, "The first `port` of the three or five masters of -disks. By default they follow -master.port.")
 	flags.BoolVar(&f.sameDevice, sameDeviceFlag, false, "Count directories of -disks as separate disks although they are on one device. Only for trials and "+
 		"tests: the loss of that device loses data.")
 }
@@ -66,6 +71,9 @@ func (f *disksFlags) paths() (paths, fast []string, err error) {
 func (f *disksFlags) checkWithout(dirs []string) error {
 	if f.sameDevice {
 		return errors.New("-" + sameDeviceFlag + " needs -disks")
+	}
+	if f.seatPort != 0 {
+		return errors.New("-" + seatPortFlag + " needs -disks")
 	}
 	if f.fast != "" {
 		return errors.New("-" + fastFlag + " needs -disks: with -dir, give -filer.dir")
@@ -97,7 +105,13 @@ func (p *diskPlan) seatPort(seat int) int {
 	if seat == 0 && !p.isLone() {
 		return p.flags.masters.port
 	}
-	return p.flags.masters.port + 1 + seat
+	return FirstSeatPort(p.command.Flags()) + seat
+}
+
+// FirstSeatPort returns the port of a lone machine's first seat, by the flags of `weed server`.
+func FirstSeatPort(flags *pflag.FlagSet) int {
+	own, _ := flags.GetInt(seatPortFlag) // the command has it
+	return cmp.Or(own, PortOf(flags, flags.Lookup("master.port"))+1)
 }
 
 // masters returns the addresses of all masters that a machine with so many seats knows of, its own first.
@@ -124,6 +138,11 @@ func (f *serverFlags) checkFlags(flags *pflag.FlagSet, paths []string) error {
 	for _, name := range []string{"master.mdir", "filer.dir", "volume.dir.idx", "volume.machine", newStateFlag} {
 		if flags.Changed(name) {
 			return fmt.Errorf("-%s does not go together with -disks, which chooses the place of everything: leave it out. -%s puts the metadata on an SSD", name, fastFlag)
+		}
+	}
+	if f.disks.seatPort != 0 {
+		if err := cli.CheckPort(seatPortFlag, f.disks.seatPort); err != nil {
+			return err
 		}
 	}
 	switch alone := !f.peers.isSet(); {
@@ -165,6 +184,9 @@ func (p *diskPlan) checkPorts(flags *pflag.FlagSet, seats int) error {
 	flags.VisitAll(func(f *pflag.Flag) { users[PortOf(flags, f)] = "-" + f.Name })
 	try := func(flag string, first, count int) error {
 		need := fmt.Sprintf("-disks also needs the %d ports after -%s, up to %d", count, flag, first+count)
+		if flag == seatPortFlag {
+			need = fmt.Sprintf("-%s needs %d ports, up to %d", flag, count, first+count)
+		}
 		for port := first + 1; port <= first+count; port++ {
 			if other := users[port]; other != "" || port > 65535 {
 				return fmt.Errorf("%s: choose a port that is further from %s", need, max(other, "the last port"))
@@ -179,10 +201,13 @@ func (p *diskPlan) checkPorts(flags *pflag.FlagSet, seats int) error {
 		return nil
 	}
 	err := try("volume.port", p.flags.volumes.port, len(p.paths)-1)
-	if err == nil && seats > 1 {
-		err = try("master.port", p.flags.masters.port, seats)
+	switch {
+	case err != nil || seats == 1:
+		return err
+	case p.flags.disks.seatPort != 0:
+		return try(seatPortFlag, p.flags.disks.seatPort-1, seats)
 	}
-	return err
+	return try("master.port", p.flags.masters.port, seats)
 }
 
 // shareMemory divides the limit of a container among the processes: half for the volume servers, and a quarter each for the seats and the first process.
@@ -206,6 +231,9 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	}
 	f.masters.mdir, f.stores.dir = "unused", "unused" // each seat has its own
 	if _, isChild := os.LookupEnv(child.Variable); isChild {
+		if err := moveport.Parse(os.Getenv(movedVariable)).Apply(cmd.Flags()); err != nil {
+			return err
+		}
 		return runPart(cmd, f, paths, fast)
 	}
 	if err := f.checkFlags(cmd.Flags(), paths); err != nil {
@@ -218,6 +246,9 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	defer set.Close()
 	if err := set.CheckFast(); err != nil {
 		return cli.BadValue(fastFlag, err)
+	}
+	if err := f.movePortsOfDisks(cmd.Flags(), set, paths); err != nil {
+		return err
 	}
 	var own *secret.Secret // the disks keep it
 	if !f.common.secret.isGiven() {
@@ -237,7 +268,7 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	if err := errors.Join(p.checkCopies(), p.checkPorts(cmd.Flags(), seats)); err != nil {
 		return err
 	}
-	f.common.skipDirs, f.common.notifiesLater = cli.SplitList(f.dirs), true
+	f.common.skipDirs = cli.SplitList(f.dirs)
 	var volumes []volume.Config
 	for i := range paths {
 		volumes = append(volumes, p.volumeAt(i, seats))
@@ -248,7 +279,6 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 		} else if err != nil {
 			return err
 		}
-		notifyStarted(logger)
 		return p.runFirst(ctx, set, own, logger)
 	}, p.services(volumes...)...))
 }
@@ -272,10 +302,14 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 	for i := range p.paths {
 		v := p.volumeAt(i, len(set.Seats))
 		cfg.Volumes = append(cfg.Volumes, supervisor.Port{Bind: v.Bind, Address: v.URL})
+		if set.At(i) != "" {
+			p.flags.ports.dirs = append(p.flags.ports.dirs, p.paths[i])
+		}
 	}
 	for seat := range diskset.ManySeats {
 		cfg.Seats = append(cfg.Seats, supervisor.Port{Bind: p.listen(p.seatPort(seat)), Address: p.advertise(p.seatPort(seat))})
 	}
+	p.start.children = childPortsOf(&cfg)
 	if own != nil {
 		cfg.Secret = diskset.SecretText(own)
 	}

@@ -71,6 +71,9 @@ func (p *diskPlan) begin(ctx context.Context, set *diskset.Set, seats int, own *
 		}
 		logger.Info("the store is converted for -disks: run weed disk copies -replication=001 to give its blobs more copies", "directories", former.Dirs)
 	}
+	if len(former.Dirs) == 0 {
+		p.firstBuckets = p.flags.bucketDirs(p.paths, logger)
+	}
 	creates := own == nil && !p.secret.isGiven()
 	if creates {
 		own = secret.New()

@@ -190,13 +190,20 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	if keys.ring != nil {
 		deps.Users = keys.ring
 	}
-	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole, MayStop: g.mayStop}
+	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole, MayStop: g.mayStop, BucketsCreated: g.bucketsCreated}
 	gatewayDeps.Paused = func(ctx context.Context) (string, error) { return paused.Reason(ctx, s) }
 	if g.alone {
 		gatewayDeps.Listener = stores.group.portAt(g.cfg.Bind, registry)
 	} else {
 		deps.Listener = stores.group.portAt(cfg.Bind, registry)
 	}
+	if !g.alone {
+		n.start.fronts = append(n.start.fronts, cfg.Bind)
+	}
+	if g.serves {
+		n.start.fronts = append(n.start.fronts, g.cfg.Bind)
+	}
+	n.start.watch()
 	var sites lateSites
 	enrollment := stores.enrollment(n.ip, cmp.Or(own.Address, g.address))
 	enrollment.Sites = &sites

@@ -32,7 +32,7 @@ func (p *serverPlan) localStore(dir string) local.Store {
 	for _, d := range cli.SplitList(cmp.Or(p.flags.disks.list, p.flags.dirs)) {
 		dirs = append(dirs, absolute(d))
 	}
-	s := local.Store{Dirs: strings.Join(dirs, ",")}
+	s := local.Store{Dirs: strings.Join(dirs, ","), Displaced: p.flags.ports.moves["master.port"] != 0}
 	if p.guard.Trust != nil && !p.secret.isGiven() {
 		s.SecretFile = filepath.Join(dir, secretName)
 	}

@@ -147,6 +147,8 @@ func Master(version string, command *cobra.Command) *cobra.Command {
 					if err != nil {
 						return err
 					}
+					n.start.servers = []string{cfg.Bind}
+					n.start.watch()
 					return n.withReports(ctx, masters, disks, func() error { return server.Run(ctx) })
 				})
 			})

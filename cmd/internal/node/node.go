@@ -37,8 +37,8 @@ type nodeFlags struct {
 	exposure     exposureFlags
 	wholeStore   bool // they are those of `weed server`
 
-	onlyFronts    bool // a lone store with a filer or a gateway, whose blobs only a holder of tokens can read
-	notifiesLater bool // serve leaves notifyStarted to the server, which has more checks
+	onlyFronts bool // a lone store with a filer or a gateway, whose blobs only a holder of tokens can read
+	start      startup
 
 	version  string   // of the program
 	skipDirs []string // directories on bad disks, without which the server starts
@@ -80,13 +80,14 @@ type node struct {
 	pulse, idle time.Duration
 	seaweed     bool
 	secret      *SecretFlag
+	start       *startup
 	// console is the address to which visitors are sent; "" for the leading master's address.
 	console string
 }
 
 // parse checks the flags of a process with servers of these roles.
 func (f *nodeFlags) parse(roles ...string) (node, error) {
-	n := node{ip: cli.PlainHost(f.ip), bind: cli.PlainHost(f.bind), version: f.version, seaweed: f.seaweed, secret: &f.secret}
+	n := node{ip: cli.PlainHost(f.ip), bind: cli.PlainHost(f.bind), version: f.version, seaweed: f.seaweed, secret: &f.secret, start: &f.start}
 	var errs [5]error
 	errs[0] = cli.CheckHost("ip", n.ip, false)
 	if n.bind != "" {
@@ -162,23 +163,13 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 	}
 	return common.profiles.During(func() error {
 		logger.Info("weed "+cmd.Name()+" starts", "version", common.version)
-		if !common.notifiesLater {
-			notifyStarted(logger)
-		}
+		defer common.start.report(cmd.Context(), logger)()
 		if err := errors.Join(run(cmd.Context(), logger), common.protected.close()); err != nil {
 			return withDirFlag(cmd.Flags(), err)
 		}
 		logger.Info("weed " + cmd.Name() + " has ended")
 		return nil
 	})
-}
-
-// notifyStarted ends the start of a systemd unit. It comes after the checks of this machine, and never waits for another machine: peers that
-// are started one after the other would wait for each other.
-func notifyStarted(logger *slog.Logger) {
-	if err := cli.NotifyStarted(); err != nil {
-		logger.Warn("systemd was not told that the server has started", "error", err)
-	}
 }
 
 // warnUnreachable warns of a server that listens for other machines, but tells them an address that leads each to

@@ -48,6 +48,7 @@ type s3Flags struct {
 	lifecycleDay time.Duration
 	acls         bool
 	dropSlash    bool
+	ignoreACLs   bool
 	ignoreAwsKey bool
 	website      websiteFlags
 }
@@ -70,6 +71,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	flags.BoolVar(&f.ignoreAwsKey, prefix+"ignoreAwsKey", false, "Make no administrator of the key in AWS_ACCESS_KEY_ID. Backups still use that key.")
 	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets to create at the start.")
 	flags.BoolVar(&f.acls, prefix+"acls", false, "Enable ACLs in new buckets, for applications that send public-read with their uploads.")
+	flags.BoolVar(&f.ignoreACLs, prefix+"ignoreAcls", false, "Accept uploads with public-read in buckets without ACLs, as MinIO does. The objects stay private.")
 	flags.BoolVar(&f.dropSlash, prefix+"dropSlash", false, "Let new buckets drop the leading slash of a key, as MinIO does.")
 	flags.DurationVar(&f.lifecycleDay, prefix+"lifecycleDay", lifecycle.Day, "The `time` that a day lasts in lifecycle rules, from 1s to 24h. "+
 		"Only for tests: a shorter day deletes objects early, in all buckets. Object locks are not affected.")
@@ -94,6 +96,8 @@ type gateway struct {
 	trust   *trust.Trust // of the masters; nil for open ones
 	masters []string
 	welcome *welcome // shows the first key; nil unless `weed server` runs in a terminal
+	// bucketsCreated is for s3.Deps. It may be nil.
+	bucketsCreated func()
 }
 
 // parse checks the flags and reads the files that they name. Without -s3 only keys count.
@@ -120,7 +124,7 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 	}
 	g := &gateway{serves: true, address: f.service(n).Address, secret: n.secret.Find, uploadTime: f.uploadTime,
 		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, LifecycleDay: f.lifecycleDay, ACLs: f.acls,
-			DropsSlash: f.dropSlash, Buckets: cli.SplitList(f.buckets)}}
+			DropsSlash: f.dropSlash, IgnoresACLs: f.ignoreACLs, Buckets: cli.SplitList(f.buckets)}}
 	for _, name := range g.cfg.Buckets {
 		if err := s3request.CheckBucketName(name); err != nil {
 			errs = append(errs, cli.BadValue(f.prefix+"buckets", fmt.Errorf("%s: %w", name, err)))

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/disk/roster"
 	"weed/internal/http/httpx"
 	"weed/internal/security/secret"
 	"weed/internal/wire"
@@ -30,6 +32,9 @@ type serverFlags struct {
 	disks   disksFlags
 	dirs    string
 	isFiler bool
+	ports   portMover
+
+	takesBucketDirs bool
 }
 
 // Server gives a command the flags of all servers of one machine, and the code that runs it.
@@ -63,10 +68,15 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		volumes.fitMemory(MemoryLimit())
 	}
 	command.RunE = func(cmd *cobra.Command, _ []string) error {
+		defer all.ports.chooser.Close()
 		if all.disks.isSet() {
 			return runDisks(cmd, &all)
 		}
 		if err := all.disks.checkWithout(cli.SplitList(all.dirs)); err != nil {
+			return err
+		}
+		all.ports.dirs = []string{state.path}
+		if err := all.movePorts(cmd.Flags(), all.ports.dirs, 1); err != nil {
 			return err
 		}
 		for ; ; findState() {
@@ -90,6 +100,8 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 	peers.register(command.Flags(), serverPeersUsage)
 	cli.Spelled.Set(command.Flags(), "peers", "peers master.peers")
 	command.Flags().BoolVar(&all.isFiler, "filer", false, "Also run a filer, on -filer.port.")
+	command.Flags().BoolVar(&all.ports.on, movePortsFlag, false, "Take another port when a default port is in use, and keep it. The port of -s3 never moves.")
+	command.Flags().BoolVar(&all.takesBucketDirs, "s3.bucketDirs", false, "At a store's first start, create a bucket for each empty directory in -dir or -disks.")
 	command.Flags().StringVar(&all.dirs, "dir", "./data", dirUsage)
 	return command
 }
@@ -137,6 +149,9 @@ func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
 	}
 	return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 		state.warn(logger)
+		if !slices.ContainsFunc(state.found, func(found roster.Finding) bool { return found.Used }) {
+			p.firstBuckets = f.bucketDirs(state.usable, logger)
+		}
 		own, err := common.secret.ofServer(state.path, len(m.Peers) == 0, logger)
 		if err == nil {
 			err = p.protect(own, p.peers, logger)

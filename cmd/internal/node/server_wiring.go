@@ -32,6 +32,8 @@ type serverPlan struct {
 	filer    filer.Config
 	gateway  *gateway
 	schedule *backup.Schedule
+	// firstBuckets are the result of bucketDirs, in a store's first start.
+	firstBuckets []string
 }
 
 // plan checks the flags. dirs is the comma list of the directories for volumes.
@@ -119,15 +121,24 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 		p.flags.warnOfUnused(p.command.Flags(), logger)
 		p.filer.MastersReplication = p.master.DefaultReplication.String()
 		g.alone, g.dir, g.secret, g.cfg.MaxConns = !p.flags.isFiler, s.front.dir, s.front.secret, p.filer.MaxConns
+		if p.flags.takesBucketDirs {
+			if err := g.addPendingBuckets(p.firstBuckets, logger); err != nil {
+				return err
+			}
+		}
 		defer p.beFindable(&p.master, p.localStore(g.dir), logger)()
 		ready = newWelcome(p.node, &p.master, &s.front.volume, p.filer.Bind, g, g.dir)
 		if shell.IsTerminal() && !cli.LogsJSON() {
 			g.welcome = ready
 		}
 	}
-	announce := func() { ready.log(logger) }
-	if g.welcome != nil {
-		announce = func() { fmt.Fprint(p.command.OutOrStdout(), ready.text()) }
+	announce := func() {
+		p.flags.ports.record(logger)
+		if g.welcome != nil {
+			fmt.Fprint(p.command.OutOrStdout(), ready.text())
+		} else {
+			ready.log(logger)
+		}
 	}
 	return ready.during(ctx, announce, func() error {
 		return p.besideMaster(ctx, s.master, logger, func() error {
@@ -151,11 +162,20 @@ func (p *serverPlan) besideMaster(ctx context.Context, m *master.Config, logger 
 
 // serveAll lists the servers in the order in which they drain: what each has accepted still needs the later ones.
 func (p *serverPlan) serveAll(ctx context.Context, logger *slog.Logger, s *servers, volumeServer *volume.Server) error {
+	if s.master != nil {
+		p.start.servers = append(p.start.servers, s.master.Bind)
+	}
+	if s.volume != nil {
+		p.start.servers = append(p.start.servers, s.volume.Bind)
+	}
+	p.start.needsNobody = len(p.master.Peers) == 0 && !p.flags.stores.isExternal()
 	var all []func(context.Context) error
 	if s.front != nil && p.flags.hasFront() {
 		all = append(all, func(ctx context.Context) error {
 			return runFiler(ctx, p.node, p.filer, &p.flags.stores, p.gateway, p.command.OutOrStdout(), logger)
 		})
+	} else {
+		p.start.watch()
 	}
 	if s.master != nil {
 		masterServer, err := s.newMaster(logger)

@@ -250,6 +250,8 @@ func Volume(version string, command *cobra.Command) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			n.start.servers = []string{cfg.Bind}
+			n.start.watch()
 			return n.withReports(ctx, masters, nil, func() error { return server.Run(ctx) })
 		}, volumeService(n, &cfg)))
 	}
