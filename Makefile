@@ -133,8 +133,14 @@ $(LAST_PACKAGES): | $(NFPM)
 releases-test: $(RELEASE_BINARIES) ## [Releases] run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
 	$(GO) test $(LONG) -count=1 -v -timeout=30m -run='Release|^TestSurviveIsRaised' ./internal/test/testcluster
 
+.PHONY: arm64-test
+arm64-test: go curl s3-tools ## [Releases] run the README's blob and bucket with the binary for arm64; needs root and qemu-user
+	@command -v qemu-aarch64 >/dev/null || { echo "qemu-aarch64 is missing: install it (Debian: apt-get install qemu-user)" >&2; exit 1; }
+	work=$$(mktemp -d); trap 'rm -rf "$$work"' EXIT; GOOS=linux GOARCH=arm64 $(MAKE) --no-print-directory build BIN="$$work/weed"; \
+	unshare --net bash deploy/test/arm64.sh "$$work/weed" $(S3_CLIENTS)/bin/aws
+
 .PHONY: release-check
-release-check: releases-test s3-suite cross packages ## [Releases] what every release must pass besides .ci/run; builds the packages for all architectures
+release-check: releases-test s3-suite cross arm64-test packages ## [Releases] what every release must pass besides .ci/run; builds the packages for all architectures
 
 $(CACHE)/weed-%/weed: RELEASE_COMMIT = $(shell sed -n 's/^$* //p' $(RELEASE_LIST))
 $(CACHE)/weed-%/weed:

@@ -8,6 +8,8 @@ services:
     pull_policy: never
     container_name: store
     command: server -disks=/srv/weed/disk{1...4} -filer -s3 -ip.bind=0.0.0.0 -readTokens
+    # Start a new store with WEED_SURVIVE=1, which means -survive=1: erasure coding then lets the disks hold more.
+    environment: {WEED_SURVIVE: "${WEED_SURVIVE:-0}"}
     volumes:
       # The directory above the disks, and not each disk. With rslave the container then sees a disk that the host mounts or unmounts later.
       - {type: bind, source: /srv/weed, target: /srv/weed, bind: {propagation: rslave}}

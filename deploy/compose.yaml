@@ -1,5 +1,6 @@
 # A cluster of three equal servers. Any one of them may be lost, with its volume.
 # docs/reference/install.md says how to start it. All ports ask for a key, and are published on loopback only.
+# -survive=1 turns erasure coding on. Leave the flag out to keep an existing store as it is.
 #
 # An earlier file had seven services, the project name "weed" and the variable WEED_SECRET. This file can't use their volumes. Its own
 # variable keeps it from starting empty in their place, and its own name keeps "docker compose down" away from them.
@@ -19,17 +20,17 @@ x-server: &server
 services:
   weed1:
     <<: *server
-    command: server -dir=/data -ip=weed1 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed1 -peers=weed1,weed2,weed3 -survive=1 -s3 -filer -readTokens
     volumes: ["weed1:/data"]
     ports: ["127.0.0.1:8333:8333", "127.0.0.1:8888:8888", "127.0.0.1:9333:9333"]
   weed2:
     <<: *server
-    command: server -dir=/data -ip=weed2 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed2 -peers=weed1,weed2,weed3 -survive=1 -s3 -filer -readTokens
     volumes: ["weed2:/data"]
     ports: ["127.0.0.1:8334:8333", "127.0.0.1:8889:8888", "127.0.0.1:9334:9333"]
   weed3:
     <<: *server
-    command: server -dir=/data -ip=weed3 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed3 -peers=weed1,weed2,weed3 -survive=1 -s3 -filer -readTokens
     volumes: ["weed3:/data"]
     ports: ["127.0.0.1:8335:8333", "127.0.0.1:8890:8888", "127.0.0.1:9335:9333"]
 

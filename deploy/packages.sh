@@ -28,13 +28,7 @@ for ARCH in ${architectures[*]}; do
 	export ARCH STAGE=$work/$ARCH
 	make --no-print-directory install BIN="$work/weed" SUDO_USER=nobody DESTDIR="$STAGE" PREFIX=/usr >/dev/null
 	GOOS=linux GOARCH=$ARCH make --no-print-directory build BIN="$STAGE/usr/bin/weed"
-	install -D -m 644 -t "$STAGE/usr/share/doc/weed" README.md CHANGELOG.md LICENSE
-	for linked in docs/*.{md,png,svg} docs/*/*.md deploy/compose*.yaml deploy/consul/* deploy/monitoring/* {storage,shell,filer,filer/store/*}/*.md; do # the manual, and what it links to
-		install -D -m 644 "$linked" "$STAGE/usr/share/doc/weed/$linked"
-	done
-
-	# server.conf names these paths. A change of that file would make dpkg ask every operator who has edited it.
-	for page in disks redundancy install; do ln -s "reference/$page.md" "$STAGE/usr/share/doc/weed/docs/$page.md"; done
+	deploy/manual.sh "$STAGE/usr/share/doc/weed"
 
 	"$nfpm" package --config deploy/nfpm.yaml --packager deb --target "$out/weed_${PACKAGE_VERSION}_$ARCH.deb"
 	"$nfpm" package --config deploy/nfpm.yaml --packager rpm --target "$out/weed-$PACKAGE_VERSION.$ARCH.rpm"

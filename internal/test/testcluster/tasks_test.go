@@ -148,6 +148,7 @@ func TestTasks(t *testing.T) {
 		"docs/guide/monitoring.md":     guideMonitoring,
 		"docs/guide/upgrade.md":        guideUpgrade,
 
+		"docs/tasks/applications.md":       taskApplications,
 		"docs/tasks/tls.md":                taskTLS,
 		"docs/tasks/something-is-wrong.md": taskSomethingIsWrong,
 	}
