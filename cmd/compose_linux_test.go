@@ -157,7 +157,12 @@ func TestStoreKeepsItsDataWhenPortsMove(t *testing.T) {
 				for _, port := range busy {
 					defer occupy(t, port).Close()
 				}
-				p = startReady(t, line)
+				p = start(t, strings.Fields(line)...)
+				p.waitFor(t, "master listens")
+				if name == "disks" && len(moveport.Load([]string{dir + "/d2"})) == 0 {
+					t.Error("a master has moved, and a crash would lose its port")
+				}
+				p.waitFor(t, "weed is ready")
 				awaitHealth(t)
 				if asRoot(t, "/photos/a") != content {
 					t.Fatal("the object has changed")
@@ -168,6 +173,12 @@ func TestStoreKeepsItsDataWhenPortsMove(t *testing.T) {
 			first := restart(8080, 9333, 9335)
 			if second := restart(first["volume.port"]); second["master.port"] != first["master.port"] || second["volume.port"] == first["volume.port"] {
 				t.Errorf("only the busy port should move again: %v, then %v", first, second)
+			}
+			if name == "disks" { // two masters at new addresses would wait for the third
+				p.stop(t)
+				os.RemoveAll(dir + "/d3")
+				occupy(t, first["disks.masterPort"])
+				wantRun(t, line, exitFailure, "stop the other process, or mount the disk")
 			}
 		})
 	}

@@ -73,3 +73,9 @@ func TestUnusedDefaultBucketsAreReported(t *testing.T) {
 		}
 	}
 }
+
+func TestTwoDisksGetAdvice(t *testing.T) {
+	if code, _, stderr := execute(t, "server -disks="+t.TempDir()+"/d{1...2}"); code != exitFailure || !strings.Contains(stderr, "give the mirror to -dir") {
+		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}

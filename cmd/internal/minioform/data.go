@@ -88,8 +88,8 @@ func (f *form) areDisks(paths []string) (bool, error) {
 		return true, nil
 	}
 	// MinIO would survive the loss of one of these disks. weed would not, so it does not start in silence.
-	return false, fmt.Errorf("to survive the loss of a disk, weed needs three directories or more, each on a disk of its own. Without redundancy, write: "+
-		"weed server -dir=%s %s", strings.Join(paths, ","), usualFlags)
+	return false, fmt.Errorf("to survive the loss of a disk, weed needs three directories or more, each on a disk of its own. "+
+		"With two disks, let the operating system mirror them, and name the mirror. Without redundancy, write: weed server -dir=%s %s", strings.Join(paths, ","), usualFlags)
 }
 
 const usualFlags = "-s3 -s3.port=9000 -s3.dropSlash -s3.ignoreAcls -s3.ignoreAwsKey -master.port=9001 -ip.bind=0.0.0.0 -readTokens"

@@ -21,9 +21,9 @@ import (
 )
 
 // withConsole gives a master its console while run runs. own are identities besides those of the masters.
-func withConsole(ctx context.Context, m *master.Config, own *access.Identities, logger *slog.Logger, run func() error) error {
+func withConsole(ctx context.Context, m *master.Config, own *access.Identities, backsUp bool, logger *slog.Logger, run func() error) error {
 	g := m.Guard
-	cfg := console.Config{Guard: g, Trust: toolTrust(g), Users: g.Users, Version: m.Version, Logger: logger}
+	cfg := console.Config{NoBackupTarget: !backsUp, Guard: g, Trust: toolTrust(g), Users: g.Users, Version: m.Version, Logger: logger}
 	var err error
 	if cfg.PasswordFile, err = filepath.Abs(filepath.Join(m.MetaDir, "console.password")); err != nil {
 		return err

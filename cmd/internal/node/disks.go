@@ -147,8 +147,8 @@ func (f *serverFlags) checkFlags(flags *pflag.FlagSet, paths []string) error {
 	}
 	switch alone := !f.peers.isSet(); {
 	case alone && len(paths) < LoneSeats:
-		return fmt.Errorf("-disks: one machine needs %d disks to survive the loss of one, and the list has %d: add disks, or give -dir and make backups, "+
-			"or use three machines with -peers", LoneSeats, len(paths))
+		return fmt.Errorf("-disks: one machine needs %d disks to survive the loss of one, and the list has %d: add disks, or use three machines with -peers. "+
+			"With two disks, let the operating system mirror them (RAID 1, ZFS or btrfs), and give the mirror to -dir", LoneSeats, len(paths))
 	case len(paths) < 2:
 		return errors.New("-disks: the list has only one directory: give it to -dir")
 	case !alone && len(cli.SplitList(f.peers.text)) == 1:
@@ -299,13 +299,16 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 	}
 	cfg := supervisor.Config{Disks: set, Master: supervisor.Port{Bind: p.master.Bind, Address: p.master.Address}, Peers: p.peers[1:], Trust: p.guard.Peers(), Log: logger,
 		MoveAfter: min(p.master.RepairDelay, 30*time.Second)} // a disk that is mounted late should not cost a copy of all metadata
+	var present []string
 	for i := range p.paths {
 		v := p.volumeAt(i, len(set.Seats))
 		cfg.Volumes = append(cfg.Volumes, supervisor.Port{Bind: v.Bind, Address: v.URL})
 		if set.At(i) != "" {
-			p.flags.ports.dirs = append(p.flags.ports.dirs, p.paths[i])
+			present = append(present, p.paths[i])
 		}
 	}
+	// This comes before the seats take their new addresses, because they could not go back while a disk is missing.
+	p.flags.ports.record(present, logger)
 	for seat := range diskset.ManySeats {
 		cfg.Seats = append(cfg.Seats, supervisor.Port{Bind: p.listen(p.seatPort(seat)), Address: p.advertise(p.seatPort(seat))})
 	}

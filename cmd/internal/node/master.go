@@ -141,7 +141,7 @@ func Master(version string, command *cobra.Command) *cobra.Command {
 			defer n.beFindable(&cfg, local.Store{Dirs: absolute(cfg.MetaDir)}, logger)()
 			disks := []*stateDisk{masterDisk(cfg.Address, cfg.MetaDir)}
 			cfg.OwnDirs = absolutePaths(nil, disks)
-			return withConsole(ctx, &cfg, nil, logger, func() error {
+			return withConsole(ctx, &cfg, nil, schedule != nil, logger, func() error {
 				return withBackups(ctx, schedule, &cfg, logger, func() error {
 					server, err := master.New(cfg, master.Deps{Logger: logger})
 					if err != nil {

@@ -27,7 +27,6 @@ type portMover struct {
 	on      bool
 	chooser moveport.Chooser
 	moves   moveport.Moves
-	dirs    []string // that keep the record
 }
 
 // A portRow is the ports that begin at the value of a flag.
@@ -112,12 +111,12 @@ func (m *portMover) choose(host string, rows []portRow, before moveport.Moves) (
 	return nil
 }
 
-// record is called when the store works at its ports. A start that fails leaves the former record.
-func (m *portMover) record(logger *slog.Logger) {
+// record keeps the moves for the next start.
+func (m *portMover) record(dirs []string, logger *slog.Logger) {
 	if len(m.moves) == 0 {
 		return
 	}
-	if err := m.moves.Save(m.dirs); err != nil {
+	if err := m.moves.Save(dirs); err != nil {
 		logger.Warn("the ports were not recorded, so the next start may take others", "error", err)
 	}
 }

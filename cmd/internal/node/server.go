@@ -75,8 +75,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		if err := all.disks.checkWithout(cli.SplitList(all.dirs)); err != nil {
 			return err
 		}
-		all.ports.dirs = []string{state.path}
-		if err := all.movePorts(cmd.Flags(), all.ports.dirs, 1); err != nil {
+		if err := all.movePorts(cmd.Flags(), []string{state.path}, 1); err != nil {
 			return err
 		}
 		for ; ; findState() {

@@ -133,7 +133,9 @@ func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (
 		}
 	}
 	announce := func() {
-		p.flags.ports.record(logger)
+		if !p.flags.disks.isSet() { // only now is it sure that no other process has the directory
+			p.flags.ports.record([]string{g.dir}, logger)
+		}
 		if g.welcome != nil {
 			fmt.Fprint(p.command.OutOrStdout(), ready.text())
 		} else {
@@ -157,7 +159,7 @@ func (p *serverPlan) besideMaster(ctx context.Context, m *master.Config, logger 
 		return run()
 	}
 	m.Guard = p.guardOf("master")
-	return withConsole(ctx, m, p.gateway.keys, logger, func() error { return withBackups(ctx, p.schedule, m, logger, run) })
+	return withConsole(ctx, m, p.gateway.keys, p.schedule != nil, logger, func() error { return withBackups(ctx, p.schedule, m, logger, run) })
 }
 
 // serveAll lists the servers in the order in which they drain: what each has accepted still needs the later ones.
