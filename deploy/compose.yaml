@@ -1,6 +1,5 @@
 # A cluster of three equal servers. Any one of them may be lost, with its volume.
 # docs/reference/install.md says how to start it. All ports ask for a key, and are published on loopback only.
-# -survive=1 turns erasure coding on. Leave the flag out to keep an existing store as it is.
 #
 # An earlier file had seven services, the project name "weed" and the variable WEED_SECRET. This file can't use their volumes. Its own
 # variable keeps it from starting empty in their place, and its own name keeps "docker compose down" away from them.
@@ -11,6 +10,8 @@ x-server: &server
   pull_policy: never
   environment:
     WEED_SECRET: ${WEED_CLUSTER_SECRET:?see docs/reference/install.md. If you ran the compose file with seven services, go back to it. This file would start without your data}
+    # Start a new store with WEED_SURVIVE=1, which means -survive=1: erasure coding then lets the volumes hold more.
+    WEED_SURVIVE: ${WEED_SURVIVE:-0}
   restart: unless-stopped
   stop_grace_period: 90s # running requests may finish
   # The image has the same check, but not every container engine reads it from there.
@@ -20,17 +21,17 @@ x-server: &server
 services:
   weed1:
     <<: *server
-    command: server -dir=/data -ip=weed1 -peers=weed1,weed2,weed3 -survive=1 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed1 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
     volumes: ["weed1:/data"]
     ports: ["127.0.0.1:8333:8333", "127.0.0.1:8888:8888", "127.0.0.1:9333:9333"]
   weed2:
     <<: *server
-    command: server -dir=/data -ip=weed2 -peers=weed1,weed2,weed3 -survive=1 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed2 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
     volumes: ["weed2:/data"]
     ports: ["127.0.0.1:8334:8333", "127.0.0.1:8889:8888", "127.0.0.1:9334:9333"]
   weed3:
     <<: *server
-    command: server -dir=/data -ip=weed3 -peers=weed1,weed2,weed3 -survive=1 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed3 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
     volumes: ["weed3:/data"]
     ports: ["127.0.0.1:8335:8333", "127.0.0.1:8890:8888", "127.0.0.1:9335:9333"]
 

@@ -30,7 +30,7 @@ up() {
 	ip address add "${addresses[$1]}/32" dev lo
 	publish_names
 	mapfile -t environment < <(ask --arg secret "$secret" \
-		".services.$1.environment"' | to_entries[] | "\(.key)=\(.value | sub("[$][{]WEED_CLUSTER_SECRET.*[}]"; $secret))"')
+		".services.$1.environment"' | to_entries[] | "\(.key)=\(.value | sub("[$][{]WEED_CLUSTER_SECRET.*[}]"; $secret) | sub("[$][{].*:-(?<usual>.*)[}]"; .usual))"')
 	# shellcheck disable=SC2046 # Docker splits it at spaces as well
 	start "$1" "$entrypoint" $(ask ".services.$1.command")
 }
