@@ -61,3 +61,17 @@ func TestOnlyALastingShortageCounts(t *testing.T) {
 		}
 	}
 }
+
+// The manual has these layouts.
+func TestNeedOfLayouts(t *testing.T) {
+	for _, c := range []struct{ seats, disks, wantMB int64 }{{3, 3, 512}, {3, 4, 512}, {3, 8, 768}, {5, 8, 768}, {5, 12, 1024}} {
+		budget, idle := c.wantMB<<20, Heap{Limit: 1 << 30}
+		shares := Divide(budget, c.seats, c.disks)
+		if shares.First+c.seats*shares.Seat+c.disks*shares.Volume > budget || shares.Seat < leastSeatBytes || shares.Volume < leastVolumeBytes {
+			t.Errorf("%+v: %+v", c, shares)
+		}
+		if s := (Shortage{Least: shares.Least}); s.Needed(idle, budget) != 0 || s.Needed(idle, budget-stepBytes) != uint64(budget) {
+			t.Errorf("%+v: %d MB are needed", c, shares.Least>>20)
+		}
+	}
+}

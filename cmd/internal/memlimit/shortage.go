@@ -34,6 +34,7 @@ func ReadHeap() Heap {
 
 // A Shortage follows how much memory a process needs. The zero value has seen nothing yet.
 type Shortage struct {
+	Least int64 // see Shares
 	// shares are the latest needs, as multiples of the limit. The least counts, because a burst of uploads is no shortage.
 	shares [3]float64
 	looks  int
@@ -43,8 +44,12 @@ type Shortage struct {
 func (s *Shortage) Needed(h Heap, budget int64) uint64 {
 	s.shares[s.looks%len(s.shares)] = float64(h.Runtime+h.Live+max(h.Live/4, leastGarbageBytes)) / float64(h.Limit)
 	s.looks++
-	if slices.Min(s.shares[:]) <= 1 {
+	needed := s.Least
+	if slices.Min(s.shares[:]) > 1 {
+		needed = max(needed, int64(slices.Max(s.shares[:])*float64(budget)))
+	}
+	if needed <= budget {
 		return 0
 	}
-	return (uint64(slices.Max(s.shares[:])*float64(budget))/stepBytes + 1) * stepBytes
+	return uint64((needed + stepBytes - 1) / stepBytes * stepBytes)
 }

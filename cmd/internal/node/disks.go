@@ -210,19 +210,6 @@ func (p *diskPlan) checkPorts(flags *pflag.FlagSet, seats int) error {
 	return try("master.port", p.flags.masters.port, seats)
 }
 
-// shareMemory divides the limit of a container among the processes: half for the volume servers, and a quarter each for the seats and the first process.
-func (f *serverFlags) shareMemory() {
-	paths, _ := diskset.Expand(cli.SplitList(f.disks.list)) // runDisks reports it
-	limit := MemoryLimit()
-	f.volumes.fitMemory(limit / 2 / int64(max(len(paths), 1)))
-	f.common.memoryShare = limit / 4
-	if me, isChild := supervisor.ReadPart(); isChild && me.Seat == nil {
-		f.common.memoryShare = limit / 2 / int64(max(len(paths), 1))
-	} else if isChild {
-		f.common.memoryShare /= int64(me.Seats)
-	}
-}
-
 // runDisks runs `weed server -disks`, or the part of it that this process is.
 func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	paths, fast, err := f.disks.paths()

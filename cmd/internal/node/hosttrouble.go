@@ -14,7 +14,7 @@ import (
 
 // reportHostTrouble tells the leader what this process lacks on its machine, until ctx ends. As in reportFailures, a lost report is not logged.
 func (n node) reportHostTrouble(ctx context.Context, c *client.Client, masters []string) {
-	var shortage memlimit.Shortage
+	shortage := memlimit.Shortage{Least: n.leastMemory}
 	for turn := 0; pause.For(ctx, n.pulse); {
 		report := wire.HostTrouble{Host: n.ip, Process: os.Getpid(), OpenSecret: secret.OpenFile()}
 		if limit := MemoryLimit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" { // with the variable, more memory would change nothing

@@ -8,7 +8,10 @@ import (
 	"runtime/debug"
 	"sync"
 
+	"weed/cmd/internal/cli"
+	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/memlimit"
+	"weed/cmd/internal/supervisor"
 )
 
 // MemoryLimit returns the memory of the container or of a small machine in bytes, or 0 if there is no such limit.
@@ -22,6 +25,22 @@ func respectMemoryLimit(limit int64, logger *slog.Logger) {
 	}
 	debug.SetMemoryLimit(limit / 10 * 9)
 	logger.Info("the process has a memory limit", "limitMB", limit>>20, "heapLimitMB", limit/10*9>>20)
+}
+
+// shareMemory divides the limit among the processes of -disks. Only a child knows the seats, so only a child reports a limit that is too small.
+func (f *serverFlags) shareMemory() {
+	paths, _ := diskset.Expand(cli.SplitList(f.disks.list)) // runDisks reports it
+	limit, disks := MemoryLimit(), int64(max(len(paths), 1))
+	f.volumes.fitMemory(limit / 2 / disks)
+	me, isChild := supervisor.ReadPart()
+	switch shares := memlimit.Divide(limit, int64(max(me.Seats, 1)), disks); {
+	case !isChild:
+		f.common.memoryShare = shares.First
+	case me.Seat == nil:
+		f.common.memoryShare, f.common.leastMemory = shares.Volume, shares.Least
+	default:
+		f.common.memoryShare = shares.Seat
+	}
 }
 
 // minUploadMB has space for a few chunks of the default size.

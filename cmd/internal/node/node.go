@@ -44,6 +44,7 @@ type nodeFlags struct {
 	skipDirs []string // directories on bad disks, without which the server starts
 	// memoryShare is the part of MemoryLimit that this process may use; 0 for all.
 	memoryShare int64
+	leastMemory int64 // that all processes of the server need; 0 if that is not known
 
 	protected *protection // from parse on
 }
@@ -80,6 +81,7 @@ type node struct {
 	pulse, idle time.Duration
 	seaweed     bool
 	secret      *SecretFlag
+	leastMemory int64
 	start       *startup
 	// console is the address to which visitors are sent; "" for the leading master's address.
 	console string
@@ -87,7 +89,7 @@ type node struct {
 
 // parse checks the flags of a process with servers of these roles.
 func (f *nodeFlags) parse(roles ...string) (node, error) {
-	n := node{ip: cli.PlainHost(f.ip), bind: cli.PlainHost(f.bind), version: f.version, seaweed: f.seaweed, secret: &f.secret, start: &f.start}
+	n := node{ip: cli.PlainHost(f.ip), bind: cli.PlainHost(f.bind), version: f.version, seaweed: f.seaweed, secret: &f.secret, leastMemory: f.leastMemory, start: &f.start}
 	var errs [5]error
 	errs[0] = cli.CheckHost("ip", n.ip, false)
 	if n.bind != "" {

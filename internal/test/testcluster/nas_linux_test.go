@@ -29,7 +29,9 @@ type nas struct{ *fillingMachine }
 // onNAS runs a test in its own mount namespace.
 func onNAS(t *testing.T, test func(nas)) {
 	t.Helper()
-	if t.Parallel(); loopdisk.InPrivateMounts(t) {
+	t.Parallel()
+	testcluster.Binary(t) // for the other process too
+	if loopdisk.InPrivateMounts(t) {
 		c, noise := newDiskMachines(t, 1), make([]byte, 1<<20)
 		rand.Read(noise)
 		c.must(os.MkdirAll(c.all[0].dir, 0o750))
@@ -197,7 +199,7 @@ func TestStatusNamesAShortageOfMemory(t *testing.T) {
 		n.must(os.WriteFile(meminfo, []byte("MemTotal: 262144 kB\n"), 0o644))
 		n.mount("mount", "--bind", meminfo, "/proc/meminfo")
 		n.start(n.machine, 3, "-secretFile="+n.secret)
-		n.awaitVerdict(n.machine, 1, "is short of memory: it has 256.0 MiB, and needs about")
+		n.awaitVerdict(n.machine, 1, "is short of memory: it has 256.0 MiB, and needs about 512.0 MiB")
 	})
 }
 
