@@ -124,6 +124,9 @@ func TestConsoleOfClosedCluster(t *testing.T) {
 			t.Errorf("%s: %s", path, a.Body)
 		}
 	}
+	if strings.Contains(waitShown(t, m, "/ui/", "Last backup", root.cookie), "Back up now") {
+		t.Error("the overview offers a backup that has no target")
+	}
 	root.act("do=backup", "start all masters with -backup.to")
 	want(403, Do("GET", m.URL(made), "", watcher.cookie))
 	want(403, Do("GET", content, "", watcher.cookie))
