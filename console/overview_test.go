@@ -70,12 +70,9 @@ func TestRunningRepairIsNotAdvised(t *testing.T) {
 }
 
 func TestRebuildOfAColumnHasNoRateAtFirst(t *testing.T) {
-	for downSince, want := range []bool{true, false} {
-		o := wire.Overview{Work: []wire.Work{{Kind: wire.WorkRepair, LeftBytes: 9}},
-			Servers:  []wire.ServerOverview{{Role: wire.RoleVolume, DownSince: int64(downSince)}},
-			Troubles: []wire.Trouble{{Diagnosis: wire.Diagnosis{Kind: wire.TroubleColumnMissing}}}}
-		if isRepairing(&o) != want {
-			t.Errorf("with DownSince %d, want %t", downSince, want)
+	for _, running := range []bool{true, false} {
+		if isRepairing(&wire.Overview{Work: []wire.Work{{Kind: wire.WorkRepair, LeftBytes: 9, Running: running}}}) != running {
+			t.Errorf("want %t", running)
 		}
 	}
 }

@@ -46,12 +46,7 @@ func (p *progress) tasksOf(o *wire.Overview) (all []task) {
 
 // isRepairing reports whether a repair has begun. The leader also lists a repair that still waits for a server to come back.
 func isRepairing(o *wire.Overview) bool {
-	// Shards and columns have a rate only when the first is rebuilt. But their repair waits only for a server that is down.
-	mayWait := slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return t.OrWords().Kind == wire.TroubleCopyMissing }) ||
-		slices.ContainsFunc(o.Servers, func(s wire.ServerOverview) bool { return s.Role == wire.RoleVolume && s.DownSince != 0 })
-	advances := func(w wire.Work) bool {
-		return w.Kind == wire.WorkRepair && (w.BytesPerSecond > 0 || w.Stuck == "" && !mayWait)
-	}
+	advances := func(w wire.Work) bool { return w.Kind == wire.WorkRepair && (w.Running || w.BytesPerSecond > 0) }
 	repairs := func(c wire.Copying) bool { // the rate is known only after a while
 		return slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return slices.Contains(t.First, c.Volume) })
 	}

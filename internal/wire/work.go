@@ -33,6 +33,8 @@ type Work struct {
 	// BytesPerSecond and LeftSeconds are 0 while the work does not advance.
 	BytesPerSecond uint64 `json:"bytesPerSecond"`
 	LeftSeconds    int64  `json:"leftSeconds"`
+	// Running says that a step is under way, although none may have ended yet. Releases up to 0.6.0 don't send it.
+	Running bool `json:"running,omitempty"`
 	// Stuck says why a part of the work can't go on, and what helps. Releases up to 0.5.0 don't send it.
 	Stuck string `json:"stuck,omitempty"`
 }

@@ -42,7 +42,7 @@ func partsOf(o *wire.Overview, servers []model.Server) []SpacePart {
 		{Name: PartRedundancy, Title: "Redundancy", Bytes: p.Redundancy, Returns: "These copies and parity stay as long as their data."},
 		unencodedPart(p.Unencoded, o.Space.Stored),
 		garbagePart(p.Garbage, o),
-		{Name: PartMetadata, Title: "Metadata", Bytes: p.Metadata, Returns: "Names, indexes and small objects. New entries reuse their space."},
+		{Name: PartMetadata, Title: "Metadata", Bytes: p.Metadata, Returns: "These are all copies of the names, indexes and small objects. New entries reuse their space."},
 		{Name: PartReserve, Title: "Reserve", Bytes: p.Reserve, Returns: "It stays free for vacuums, repairs, the metadata and root."},
 		{Name: PartOther, Title: "Other files", Bytes: p.Other, Returns: "Other programs, snapshots, the masters, and unfinished work."},
 		{Name: PartFree, Title: "Free", Bytes: p.Free, Returns: "New data also needs its redundancy, and a larger reserve."},

@@ -13,6 +13,8 @@ const (
 	meterMemory = 30 * time.Minute
 	// meterIdle is the silence after which work counts as stopped. Running steps report every few seconds.
 	meterIdle = time.Minute
+	// stepSilence is the silence after which no step is running.
+	stepSilence = 15 * time.Second
 )
 
 // Meters measure the background work that the leader directs.
@@ -47,4 +49,11 @@ func (m *Meter) Rate(now time.Time) uint64 {
 		return 0
 	}
 	return uint64(math.Round(m.bytes / m.seconds))
+}
+
+// IsRunning reports whether a step of the work is under way.
+func (m *Meter) IsRunning(now time.Time) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return now.Sub(m.last) <= stepSilence
 }

@@ -25,6 +25,10 @@ func TestMeterFollowsTheWork(t *testing.T) {
 	if now = now.Add(2 * meterIdle); m.Rate(now) != 0 {
 		t.Error("work that has stopped has a rate")
 	}
+	if m.IsRunning(now) || work(time.Minute, 0) != 0 || !m.IsRunning(now) {
+		t.Error("a long step must run before it has a rate, and stopped work must not")
+	}
+	now = now.Add(2 * meterIdle)
 	if rate := work(time.Minute, 7000); rate != 7000 {
 		t.Errorf("%d bytes per second after a pause, want 7000", rate)
 	}
