@@ -87,7 +87,10 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 		if err := cli.StartLogging(cmd.Root().PersistentFlags()); err != nil {
 			return err
 		}
-		return cli.RefusePasswords(cmd.Flags())
+		if err := cli.RefusePasswords(cmd.Flags()); err != nil || !trustsDefaultMaster(cmd) {
+			return err
+		}
+		return checkDefaultMaster(cmd.Context())
 	}
 	if err == nil {
 		root.SetArgs(args)

@@ -184,6 +184,23 @@ func TestStoreKeepsItsDataWhenPortsMove(t *testing.T) {
 	}
 }
 
+func TestStoreDoesNotLeaveItsPortsToItsCopy(t *testing.T) {
+	if !inOwnNetwork(t) {
+		return
+	}
+	for _, place := range []string{"-dir=%s/d", "-disks.sameDevice -disks=%s/d{1...3}"} {
+		dir, copied := t.TempDir(), filepath.Join(t.TempDir(), "copy")
+		line := "server -s3 -readTokens " + place
+		startReady(t, fmt.Sprintf(line, dir)).stop(t)
+		if out, err := exec.Command("cp", "-a", dir, copied).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		original := startReady(t, fmt.Sprintf(line, dir))
+		start(t, strings.Fields(fmt.Sprintf(line, copied)+" -movePorts -s3.port=9100")...).waitFor(t, "in use by a store with the same secret")
+		original.stop(t)
+	}
+}
+
 func TestToolsDoNotGuessBetweenTwoStores(t *testing.T) {
 	if !inOwnNetwork(t) {
 		return
@@ -197,6 +214,9 @@ func TestToolsDoNotGuessBetweenTwoStores(t *testing.T) {
 	}
 	for _, line := range []string{"shell -c volume.list", "backup -all -to=" + t.TempDir(), "trace -for=1s"} {
 		wantRun(t, line, exitFailure, "for the store in "+dirs[0], "for the store in "+dirs[1])
+	}
+	for _, line := range []string{"upload " + dirs[0] + "/.weed.id", "download 1,01637037d6", "benchmark -n=1", "shell -s3=127.0.0.1:9100 -c volume.list"} {
+		wantRun(t, line, exitFailure, "the command needs -master")
 	}
 	wantRun(t, "server "+t.TempDir()+" --address :9200 --console-address :9333", exitFailure, "port 9333 is in use")
 }

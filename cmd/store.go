@@ -2,6 +2,7 @@ package cmd
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/local"
+	"weed/cmd/internal/node"
 	"weed/internal/security/secret"
 	"weed/shell"
 )
@@ -88,9 +90,8 @@ func (f *loginFlags) useSecretAtDefault(cmd *cobra.Command) error {
 	if s, err := f.Find(); s != nil || err != nil {
 		return nil //nolint:nilerr // the commands that need the secret report it
 	}
-	stores, _ := local.All(cmd.Context()) // another server that hangs must not stop a script
-	if slices.ContainsFunc(stores, func(s local.Store) bool { return s.Displaced }) {
-		return errDisplaced
+	if err := checkDefaultMaster(cmd.Context()); err != nil {
+		return err
 	}
 	if s, found := local.At(cmd.Context(), defaultMaster); found {
 		return f.useSecretOf(&s)
@@ -100,6 +101,20 @@ func (f *loginFlags) useSecretAtDefault(cmd *cobra.Command) error {
 
 // errDisplaced stops a command that relies on the default of -master. The order of their starts has decided which store is there.
 var errDisplaced = errors.New("a store on this machine has left port 9333 to another program, so the command needs -master")
+
+func checkDefaultMaster(ctx context.Context) error {
+	stores, _ := local.All(ctx) // another server that hangs must not stop a script
+	if slices.ContainsFunc(stores, func(s local.Store) bool { return s.Displaced }) {
+		return errDisplaced
+	}
+	return nil
+}
+
+// trustsDefaultMaster reports whether a tool would send its key or its data to whatever listens at the default of -master.
+func trustsDefaultMaster(cmd *cobra.Command) bool {
+	return slices.Contains([]string{"weed upload", "weed download", "weed delete", "weed benchmark", "weed shell"}, cmd.CommandPath()) &&
+		!slices.ContainsFunc([]string{"master", "server", "secretFile"}, cmd.Flags().Changed) && !node.HasSecretVariable()
+}
 
 func namesServer(cmd *cobra.Command) bool {
 	return slices.ContainsFunc([]string{"master", "server", "filer", "s3"}, cmd.Flags().Changed)

@@ -78,7 +78,8 @@ func (f *FS) Unfreed(u vfs.Usage) (bytes uint64, lasts bool) {
 	return f.removals.unfreed(u, time.Now())
 }
 
-func usedBytes(u vfs.Usage) int64 { return int64(u.TotalBytes - u.FreeBytes - u.WithheldBytes) }
+// usedBytes is good only for differences. It leaves the size out, because a ZFS dataset shrinks by what its snapshots hold.
+func usedBytes(u vfs.Usage) int64 { return -int64(u.FreeBytes + u.WithheldBytes) }
 
 func (all *removals) follow(r removal) {
 	all.mu.Lock()

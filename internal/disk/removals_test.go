@@ -22,6 +22,7 @@ type playedDisk struct {
 	files     *FS
 	dir       string
 	freeBytes uint64
+	shrunk    uint64
 	pass      func(time.Duration) // lets fake time pass
 }
 
@@ -34,7 +35,7 @@ func newPlayedDisk(t *testing.T, kind string, freeBytes uint64) *playedDisk {
 }
 
 func (d *playedDisk) Usage(string) (vfs.Usage, error) {
-	return vfs.Usage{TotalBytes: 1 << 40, FreeBytes: d.freeBytes}, nil
+	return vfs.Usage{TotalBytes: 1<<40 - d.shrunk, FreeBytes: d.freeBytes}, nil
 }
 
 func (d *playedDisk) must(err error) {
@@ -79,6 +80,11 @@ func TestUnfreedSpace(t *testing.T) {
 			d.pass(removalMemory - time.Second)
 			d.want(logBytes, true)
 			d.pass(time.Second)
+		},
+		"a snapshot on ZFS": func(d *playedDisk) {
+			d.shrunk = logBytes
+			d.want(logBytes, false)
+			d.freeBytes, d.shrunk = d.freeBytes+logBytes, 0
 		},
 		"own writes take the freed space": func(d *playedDisk) {
 			d.freeBytes += logBytes

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"testing"
 
+	"weed/internal/security/secret"
 	"weed/internal/test/freeport"
 )
 
@@ -27,4 +28,18 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%q gives %v", text, moves)
 		}
 	})
+}
+
+func TestTwinsThatStartTogetherFindEachOther(t *testing.T) {
+	shared, port := secret.New(), freeport.Ports(t, 1)
+	for i, store := range []struct {
+		own  *secret.Secret
+		want int
+	}{{shared, 0}, {secret.New(), 0}, {shared, port}} {
+		var c Chooser
+		t.Cleanup(c.Close)
+		if got := c.TwinAt(t.Context(), store.own, "127.0.0.1", port, 1); got != store.want {
+			t.Errorf("store %d finds a twin at %d", i, got)
+		}
+	}
 }

@@ -234,7 +234,7 @@ func runDisks(cmd *cobra.Command, f *serverFlags) error {
 	if err := set.CheckFast(); err != nil {
 		return cli.BadValue(fastFlag, err)
 	}
-	if err := f.movePortsOfDisks(cmd.Flags(), set, paths); err != nil {
+	if err := f.movePortsOfDisks(cmd, set, paths); err != nil {
 		return err
 	}
 	var own *secret.Secret // the disks keep it

@@ -2,18 +2,22 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/moveport"
+	"weed/internal/security/secret"
 )
 
 const (
@@ -27,6 +31,7 @@ type portMover struct {
 	on      bool
 	chooser moveport.Chooser
 	moves   moveport.Moves
+	own     *secret.Secret // nil for a new store, which has no former addresses
 }
 
 // A portRow is the ports that begin at the value of a flag.
@@ -37,7 +42,11 @@ type portRow struct {
 }
 
 // movePortsOfDisks is movePorts for -disks.
-func (f *serverFlags) movePortsOfDisks(flags *pflag.FlagSet, set *diskset.Set, paths []string) error {
+func (f *serverFlags) movePortsOfDisks(cmd *cobra.Command, set *diskset.Set, paths []string) error {
+	flags := cmd.Flags()
+	if f.ports.on && !set.IsNew() {
+		f.ports.own = f.secretOr(set.Secret())
+	}
 	seats := portRow{flag: seatPortFlag, usual: FirstSeatPort(flags), count: max(len(set.Seats), LoneSeats)}
 	if f.masters.survive > 1 {
 		seats.count = diskset.ManySeats
@@ -45,15 +54,29 @@ func (f *serverFlags) movePortsOfDisks(flags *pflag.FlagSet, set *diskset.Set, p
 	if !set.IsNew() && slices.ContainsFunc(set.Seats, func(seat diskset.Seat) bool { return set.SeatDir(seat) == "" }) {
 		seats.pinned = errors.New("the masters can take other ports only while all their disks work: stop the other process, or mount the disk")
 	}
-	if err := f.movePorts(flags, paths, len(paths), seats); err != nil || len(f.ports.moves) == 0 {
+	if err := f.movePorts(cmd, paths, len(paths), seats); err != nil || len(f.ports.moves) == 0 {
 		return err
 	}
 	return os.Setenv(movedVariable, f.ports.moves.String())
 }
 
+// movePortsOfDir is movePorts for -dir.
+func (f *serverFlags) movePortsOfDir(cmd *cobra.Command, state *stateDir) error {
+	if f.ports.on && state.isUsed() {
+		kept, _ := secret.Read(filepath.Join(state.path, secretName)) // the start reports a bad secret
+		f.ports.own = f.secretOr(kept)
+	}
+	return f.movePorts(cmd, []string{state.path}, 1)
+}
+
+func (f *serverFlags) secretOr(kept *secret.Secret) *secret.Secret {
+	given, _ := f.common.secret.given() // the start reports a bad secret
+	return cmp.Or(given, kept)
+}
+
 // movePorts gives free ports to the flags that the operator has not set.
-func (f *serverFlags) movePorts(flags *pflag.FlagSet, dirs []string, volumeServers int, seats ...portRow) error {
-	m := &f.ports
+func (f *serverFlags) movePorts(cmd *cobra.Command, dirs []string, volumeServers int, seats ...portRow) error {
+	m, flags := &f.ports, cmd.Flags()
 	switch {
 	case !m.on:
 		return nil
@@ -75,7 +98,7 @@ func (f *serverFlags) movePorts(flags *pflag.FlagSet, dirs []string, volumeServe
 			unnamed = append(unnamed, row)
 		}
 	}
-	if err := m.choose(HostOf(flags, flags.Lookup("master.port")), unnamed, moveport.Load(dirs)); err != nil {
+	if err := m.choose(cmd.Context(), HostOf(flags, flags.Lookup("master.port")), unnamed, moveport.Load(dirs)); err != nil {
 		return err
 	}
 	if len(seats) > 0 && m.moves["master.port"] != 0 { // the seats would follow that port without need
@@ -89,11 +112,17 @@ func (f *serverFlags) movePorts(flags *pflag.FlagSet, dirs []string, volumeServe
 }
 
 // choose first serves the rows that can stay, so that a row which moves displaces no other.
-func (m *portMover) choose(host string, rows []portRow, before moveport.Moves) (err error) {
+func (m *portMover) choose(ctx context.Context, host string, rows []portRow, before moveport.Moves) (err error) {
 	m.moves = moveport.Moves{}
 	var busy []portRow
 	for _, row := range rows {
 		first := cmp.Or(before[row.flag], row.usual)
+		if m.own != nil {
+			if port := m.chooser.TwinAt(ctx, m.own, host, first, row.count); port != 0 {
+				return fmt.Errorf("port %d is in use by a store with the same secret, such as this store or a copy of it. The two could mix their data: "+
+					"stop that store, or run this store in a container or on a machine of its own", port)
+			}
+		}
 		switch free := m.chooser.Take(host, first, row.count); {
 		case !free && row.pinned != nil:
 			return fmt.Errorf("one of the ports %d to %d is in use, and %w", first, first+row.count-1, row.pinned)

@@ -6,14 +6,12 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
-	"weed/internal/disk/roster"
 	"weed/internal/http/httpx"
 	"weed/internal/security/secret"
 	"weed/internal/wire"
@@ -75,7 +73,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 		if err := all.disks.checkWithout(cli.SplitList(all.dirs)); err != nil {
 			return err
 		}
-		if err := all.movePorts(cmd.Flags(), []string{state.path}, 1); err != nil {
+		if err := all.movePortsOfDir(cmd, &state); err != nil {
 			return err
 		}
 		for ; ; findState() {
@@ -148,7 +146,7 @@ func runDirs(cmd *cobra.Command, f *serverFlags, state *stateDir) error {
 	}
 	return serve(cmd, common, common.consul.announced(func(ctx context.Context, logger *slog.Logger) error {
 		state.warn(logger)
-		if !slices.ContainsFunc(state.found, func(found roster.Finding) bool { return found.Used }) {
+		if !state.isUsed() {
 			p.firstBuckets = f.bucketDirs(state.usable, logger)
 		}
 		own, err := common.secret.ofServer(state.path, len(m.Peers) == 0, logger)

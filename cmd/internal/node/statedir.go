@@ -190,3 +190,8 @@ func (s *stateDir) isBack() bool {
 	}
 	return !slices.ContainsFunc(s.broken, func(d *stateDisk) bool { return d.check() != nil })
 }
+
+// isUsed reports whether a server has had one of the directories.
+func (s *stateDir) isUsed() bool {
+	return slices.ContainsFunc(s.found, func(found roster.Finding) bool { return found.Used })
+}

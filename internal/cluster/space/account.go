@@ -71,8 +71,8 @@ func NewAccount(servers []Server, limitBytes uint64, encodes bool) *Account {
 		}
 		a.byName[s.Name], a.entries = len(a.entries), append(a.entries, e)
 	}
-	for system := range users {
-		a.RawBytes += system.totalBytes
+	for _, d := range fileSystems(servers) {
+		a.RawBytes += d.TotalBytes
 	}
 	a.machines = len(machines)
 	return a

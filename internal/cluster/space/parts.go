@@ -8,14 +8,11 @@ import (
 )
 
 // A FileSystem is equal for all directories that share their space.
-type FileSystem struct {
-	host, name string
-	totalBytes uint64 // one mount may show several disks of a virtual machine's host, or several quotas
-}
+type FileSystem struct{ host, name string }
 
 // FileSystemOf returns the file system of a host's directory.
 func FileSystemOf(host string, d *wire.Disk) FileSystem {
-	return FileSystem{host, cmp.Or(d.FileSystem, d.Mount, d.Dir), d.TotalBytes}
+	return FileSystem{host, cmp.Or(d.FileSystem, d.Mount, d.Dir)}
 }
 
 // Parts divides the size of the disks, in bytes. All parts but Reserve and Free add up to what df calls used.
@@ -23,8 +20,8 @@ type Parts struct {
 	Data, Redundancy, Unencoded, Garbage, Metadata, Other, Reserve, Free uint64
 }
 
-// PartsOf divides the disks of some servers. Copies of the metadata on other disks do not count.
-func PartsOf(servers []Server, stored *wire.Stored, metadata []wire.MetadataCopy) Parts {
+// fileSystems returns one report for each file system that is in service.
+func fileSystems(servers []Server) map[FileSystem]*wire.Disk {
 	disks := map[FileSystem]*wire.Disk{}
 	for _, s := range servers {
 		for i := range s.Disks {
@@ -34,17 +31,21 @@ func PartsOf(servers []Server, stored *wire.Stored, metadata []wire.MetadataCopy
 			}
 		}
 	}
+	return disks
+}
+
+// PartsOf divides the disks of some servers. Copies of the metadata on other disks do not count.
+func PartsOf(servers []Server, stored *wire.Stored, metadata []wire.MetadataCopy) Parts {
 	p := Parts{Data: stored.DataBytes, Redundancy: stored.RedundancyBytes, Unencoded: stored.UnencodedBytes, Garbage: stored.GarbageBytes,
 		Metadata: stored.IndexBytes}
-	used, counted := uint64(0), map[[2]string]bool{}
-	for system, d := range disks {
+	used, disks := uint64(0), fileSystems(servers)
+	for _, d := range disks {
 		unused := min(d.FreeBytes+d.WithheldBytes, d.TotalBytes)
 		free := min(d.SpareBytes, d.FreeBytes, unused)
 		used, p.Reserve, p.Free = used+d.TotalBytes-unused, p.Reserve+unused-free, p.Free+free
-		counted[[2]string{system.host, system.name}] = true
 	}
 	for _, c := range metadata {
-		if host, _, _ := net.SplitHostPort(c.Server); c.FileSystem == "" || counted[[2]string{host, c.FileSystem}] {
+		if host, _, _ := net.SplitHostPort(c.Server); c.FileSystem == "" || disks[FileSystem{host, c.FileSystem}] != nil {
 			p.Metadata += c.Bytes
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/security/trust"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/term"
@@ -156,7 +157,7 @@ func otherName(hb *wire.Heartbeat, at, owner string) error {
 }
 
 // whoIsAt asks which volume server is at an address. answered is true for any response, even from something that is not a volume server.
-// refused is true if nothing listens there.
+// refused is true if nothing listens there, or only a program without the secret.
 func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered, refused bool) {
 	if address == state.Nowhere {
 		return who, false, false
@@ -165,5 +166,5 @@ func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered
 	defer cancel()
 	err := rg.term.Client.GetJSON(ctx, address, wire.PathIdentity, &who)
 	var status *client.StatusError
-	return who, err == nil || errors.As(err, &status), errors.Is(err, syscall.ECONNREFUSED)
+	return who, err == nil || errors.As(err, &status), errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, trust.ErrStranger) || errors.Is(err, trust.ErrOpen)
 }
