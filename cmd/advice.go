@@ -41,10 +41,15 @@ func adviceStyle(flags *pflag.FlagSet, masters string, found *local.Store) spell
 	return spelling.Style{EverydayFlags: strings.Join(given, " "), ToolFlags: strings.Join(append(added, given...), " ")}
 }
 
+// A missedStoreError is about a filer or a gateway at its default address, which was tried because no master has responded.
+type missedStoreError struct{ error }
+
+func (e missedStoreError) Unwrap() error { return e.error }
+
 // withLocalStores adds the right command lines to the error of a tool that has missed its store at the default of -master. The tool does
 // not go there by itself, because a script must never reach another store.
 func withLocalStores(ctx context.Context, command *cobra.Command, typed []string, err error) error {
-	missed := errors.Is(err, errDisplaced) || errors.As(err, new(*client.NoMasterError))
+	missed := errors.Is(err, errDisplaced) || errors.As(err, new(*client.NoMasterError)) || errors.As(err, new(missedStoreError))
 	if !missed || !slices.Contains([]string{"shell", "backup", "restore", "trace"}, command.Name()) || namesServer(command) {
 		return err
 	}

@@ -229,7 +229,7 @@ func TestToolsAndAStoreWithItsOwnIP(t *testing.T) {
 	startReady(t, "server -s3 -closed -ip=127.0.0.2 -dir="+dir)
 	awaitRun(t, "status", "127.0.0.2:8333")
 	start(t, "trace").waitFor(t, "tracing 127.0.0.2:8333")
-	for _, line := range []string{"shell -c volume.list", "backup -all -to=" + t.TempDir()} {
+	for _, line := range []string{"shell -c volume.list", "shell -c s3.bucket.list", "shell -c fs.ls", "backup -all -to=" + t.TempDir()} {
 		right := line + " -master=127.0.0.2:9333 -secretFile=" + dir + "/cluster.secret"
 		wantRun(t, line, exitFailure, "run: weed "+right)
 		wantRun(t, right, exitOK)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -34,7 +35,8 @@ type shellServers struct {
 	filerNamed, gatewayNamed bool
 	local                    local.Store // zero unless the store was found on this machine
 
-	found *filer.Client
+	found    *filer.Client
+	noMaster atomic.Bool // none has responded to the last search
 }
 
 // withShell calls do with the configuration of a shell for some masters.
@@ -53,6 +55,9 @@ func (s *shellServers) withShell(cmd *cobra.Command, masters string, login *logi
 	err = do(shell.Config{Client: s.masters, FindFiler: s.findFiler, FindGateway: s.findGateway, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(),
 		Advice:  adviceStyle(cmd.Flags(), masters, &s.local),
 		Nearest: suggest.Nearest, Trust: s.known.Trust, TLS: s.known.TLS, Secret: login.Find, Key: keyOfEnvironment})
+	if err != nil && s.noMaster.Load() {
+		err = missedStoreError{err}
+	}
 	return errors.Join(err, s.close(), s.masters.Close())
 }
 
@@ -60,7 +65,8 @@ func (s *shellServers) withShell(cmd *cobra.Command, masters string, login *logi
 func (s *shellServers) overview(ctx context.Context) *wire.Overview {
 	ctx, cancel := context.WithTimeout(ctx, findPatience)
 	defer cancel()
-	o, _ := s.masters.Overview(ctx)
+	o, err := s.masters.Overview(ctx)
+	s.noMaster.Store(errors.As(err, new(*client.NoMasterError)))
 	return &o
 }
 

@@ -3,7 +3,6 @@ package problems
 import (
 	"maps"
 	"net"
-	"path"
 	"slices"
 	"strings"
 
@@ -20,7 +19,7 @@ func modeNotes(o *wire.Overview) (notes []string) {
 		for i := range s.Disks {
 			switch d := &s.Disks[i]; {
 			case d.ReadablePath == "" || d.IsBroken():
-			case slices.ContainsFunc(o.Hosts, func(h wire.HostTrouble) bool { return h.Host == host && path.Dir(h.OpenSecret) == d.ReadablePath }): // chmod has no effect
+			case slices.ContainsFunc(o.Hosts, func(h wire.HostTrouble) bool { return h.Host == host && h.OpenSecret != "" }): // that warning has the advice that works
 			// Root may run this command, and anybody may report a path to an open store.
 			case o.ReportsProved || slices.Contains(o.OwnReadable, d.ReadablePath):
 				dirs[host] = append(dirs[host], spelling.Quote(d.ReadablePath))

@@ -278,7 +278,7 @@ var table = []row{
 		details: []string{"The leader reports: {reason}."}},
 	{kind: SecretOpen, weight: Warning,
 		what:    "All users of {host} can read the secret in {file}.",
-		then:    "Its file system has fixed modes. Mount it with umask=077 (NTFS, exFAT) or file_mode=0600 (SMB).",
+		then:    "Its disk has fixed modes. Mount all such disks with umask=077, or SMB with file_mode=0600.",
 		details: []string{"Or move the secret to another file system, and name it in -secretFile. Then restart the server."}},
 	{kind: MemoryShort, weight: Warning,
 		what:    "The server on {host} is short of memory: it has {memory}, and needs about {needed}.",

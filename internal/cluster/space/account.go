@@ -38,6 +38,7 @@ type entry struct {
 	machine        int
 	spare          float64
 	stays, returns float64 // of the pieces that are here
+	hasSnapshots   bool    // so nothing returns
 }
 
 // NewAccount returns an account without volumes. With encodes, each disk will need the reserve for the vacuum of a coded volume,
@@ -65,7 +66,7 @@ func NewAccount(servers []Server, limitBytes uint64, encodes bool) *Account {
 			if d := &s.Disks[j]; inService(d) {
 				// Directories on one file system all report its size and its free space.
 				n := users[FileSystemOf(s.Host, d)]
-				a.Disks++
+				a.Disks, e.hasSnapshots = a.Disks+1, e.hasSnapshots || d.Unfreed.Lasts
 				e.spare += float64(finalSpare(d, limitBytes, encodes)) / float64(n)
 			}
 		}
@@ -119,7 +120,9 @@ func (a *Account) Rewrite(liveBytes uint64, pieces []Piece) {
 
 func (a *Account) count(pieces []Piece, returning float64) {
 	for _, p := range pieces {
-		if i, has := a.byName[p.Server]; has {
+		if i, has := a.byName[p.Server]; has && a.entries[i].hasSnapshots {
+			a.entries[i].stays += float64(p.Bytes)
+		} else if has {
 			a.entries[i].returns += float64(p.Bytes) * returning
 			a.entries[i].stays += float64(p.Bytes) * (1 - returning)
 		}

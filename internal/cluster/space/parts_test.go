@@ -34,3 +34,13 @@ func TestLaptopWithLittleFreeSpaceTakesData(t *testing.T) {
 		}
 	}
 }
+
+func TestGarbageInASnapshotIsNotUsable(t *testing.T) {
+	for lasts, want := range map[bool]int64{false: 350, true: 50} {
+		a := NewAccount([]Server{{Name: "a", Disks: []wire.Disk{{SpareBytes: 50, Unfreed: wire.Unfreed{Bytes: 9, Lasts: lasts}}}}}, 0, false)
+		a.Keep(100, 300, []Piece{{"a", 400}})
+		if got := a.Forecast([]Layout{Copies(1, 1)}); got.InPlace != want || got.Balanced != want {
+			t.Errorf("got %+v, want %d", got, want)
+		}
+	}
+}
