@@ -3,7 +3,6 @@ package raftstore
 import (
 	"bufio"
 	"context"
-	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -41,13 +40,13 @@ type admitRequest struct {
 	// Was is another id that the same directory had before.
 	Was     string `json:"was,omitempty"`
 	Version int    `json:"version,omitempty"`
-	// Member says that the sender counts the receiver among the members of its own cluster, of that Origin and Cluster.
+	// Member says that the sender counts the receiver among the members of its own cluster, of that identity and Cluster.
 	Member  bool   `json:"member,omitempty"`
-	Origin  string `json:"origin,omitempty"`
 	Cluster string `json:"cluster,omitempty"`
 	// Seat asks for a new generation, with opForget. opRetire sends Generations.
 	Seat        string            `json:"seat,omitempty"`
 	Generations map[string]uint64 `json:"generations,omitempty"`
+	identity
 	traits
 }
 
@@ -123,16 +122,14 @@ type admitReply struct {
 	BadDisk bool     `json:"badDisk,omitempty"` // Trouble is also set for a damaged log, with which a server still votes
 	Leader  string   `json:"leader,omitempty"`
 	Cluster string   `json:"cluster,omitempty"` // of Config
-	Origin  string   `json:"origin,omitempty"`  // in hex; "" from a server that is part of no cluster
-	// Incarnation tells this server's directory from one that it had before. Founders are the incarnations
-	// that it saw empty before it bootstrapped.
+	// Incarnation tells this server's directory from one that it had before.
 	Incarnation string            `json:"incarnation"`
-	Founders    []string          `json:"founders,omitempty"`
 	LastIndex   uint64            `json:"lastIndex,omitempty"` // of its log
 	Received    uint64            `json:"received,omitempty"`  // bytes of state that a DiskMachine has received
 	Version     int               `json:"version,omitempty"`
 	Error       string            `json:"error,omitempty"`
 	Generations map[string]uint64 `json:"generations,omitempty"` // by seat
+	identity
 	standing
 	traits
 }
@@ -156,9 +153,7 @@ func (ms *messenger) about() admitReply {
 	if ms.store.onDisk != nil {
 		reply.Received = ms.store.onDisk.received.Load()
 	}
-	if o := ms.store.stream.origin.Load(); o != nil {
-		reply.Origin = hex.EncodeToString(o[:])
-	}
+	reply.identity = ms.store.identity.own()
 	switch {
 	case len(reply.Members) == 0 && len(ms.store.salvage.aside) > 0: // it is no founder
 		reply.Stage = stageEmpty
@@ -166,7 +161,6 @@ func (ms *messenger) about() admitReply {
 		reply.Stage, reply.Members = stageEmpty, ms.peers
 	case ms.store.raft.LastIndex() <= 1: // the bootstrap entry is the first, a leader's first entry the second
 		reply.Stage = stageFormed
-		reply.Founders, _ = ms.store.disk.founders() // without them others wait, which is safe
 	}
 	return reply
 }
@@ -179,17 +173,35 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 	if err != nil || json.Unmarshal(line, &request) != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), ms.cfg.Timeouts.Request)
-	defer cancel()
-	switch request.Op {
-	case opHello:
+	switch own := ms.store.identity.own(); {
+	case request.Op == opHello:
 		if request.Seed && request.From != ms.cfg.ID && ms.traits().Seed {
 			defer func() { _ = ms.store.onDisk.meetState(request.From) }() // after the reply, from which the other seed learns the same
 		}
 		// A founder of an earlier release calls the roll before it has its origin.
-		if own := ms.about(); request.Member && own.Origin != "" && request.Origin != "" && own.Origin != request.Origin {
+		if request.Member && own.Origin != "" && request.Origin != "" && own.Origin != request.Origin {
 			ms.cfg.Claimed(request.From, request.Cluster)
 		}
+	case own.hasOtherFounders(request.identity):
+		err = otherCluster(request.From)
+	default:
+		err = ms.perform(&request)
+	}
+	reply := ms.about()
+	if err != nil {
+		reply.Error = err.Error()
+	}
+	if request.Op != opHello && request.Op != opProbe && request.Op != opTurn {
+		ms.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
+	}
+	return json.NewEncoder(conn).Encode(reply) == nil && request.Member && request.Origin != "" && request.sameCluster(reply.identity)
+}
+
+// perform does what any request but opHello asks for.
+func (ms *messenger) perform(request *admitRequest) (err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), ms.cfg.Timeouts.Request)
+	defer cancel()
+	switch request.Op {
 	case opForget:
 		if err = ms.cfg.Admit(request.Version); err == nil && request.Seat != "" {
 			err = ms.store.seats.renew(ctx, request.Seat, request.From)
@@ -201,7 +213,7 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 		err = ms.store.seats.record(request.Generations)
 	case opJoin:
 		if err = ms.cfg.Admit(request.Version); err == nil {
-			err = ms.admit(ctx, &request)
+			err = ms.admit(ctx, request)
 		}
 	case opTurn:
 		err = ms.store.turns.grant(request.From)
@@ -212,14 +224,7 @@ func (ms *messenger) serveAdmission(conn net.Conn) (again bool) {
 	default:
 		err = fmt.Errorf("unknown request %q", request.Op)
 	}
-	reply := ms.about()
-	if err != nil {
-		reply.Error = err.Error()
-	}
-	if request.Op != opHello && request.Op != opProbe && request.Op != opTurn {
-		ms.logger.Info("raft: "+request.Op+" asked for", "server", request.From, "error", reply.Error)
-	}
-	return json.NewEncoder(conn).Encode(reply) == nil && request.Member && request.Origin != "" && request.Origin == reply.Origin
+	return err
 }
 
 // admit makes a server a member. It takes the place of one that is the same server under another address.
@@ -267,6 +272,7 @@ func (ms *messenger) ask(ctx context.Context, address, op string) (admitReply, e
 // send keeps the connection of a roll call for the next one, because a TLS handshake for each would be most of what an idle server does.
 func (ms *messenger) send(ctx context.Context, address string, request admitRequest) (reply admitReply, err error) {
 	request.From, request.Was, request.Version, request.traits = ms.cfg.ID, ms.store.joiner.was, LatestVersion, ms.traits()
+	request.Founders = ms.store.identity.own().Founders
 	var conn net.Conn
 	if request.Member {
 		conn = ms.takeConn(address)

@@ -121,7 +121,7 @@ func (a *attendance) callRoll(ctx context.Context) {
 			continue
 		}
 		calls.Go(func() {
-			reply, err := a.store.messenger.send(ctx, id, admitRequest{Op: opHello, Member: true, Origin: own.Origin, Cluster: own.Cluster})
+			reply, err := a.store.messenger.send(ctx, id, admitRequest{Op: opHello, Member: true, identity: own.identity, Cluster: own.Cluster})
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -129,7 +129,7 @@ func (a *attendance) callRoll(ctx context.Context) {
 				if absent[id] = ReasonSilent; !isNetworkError(err) {
 					refusals = append(refusals, err.Error())
 				}
-			case reply.Origin != "" && reply.Origin != own.Origin:
+			case reply.Origin != "" && !own.sameCluster(reply.identity):
 				absent[id] = ReasonStranger
 				a.cfg.Meet(id, reply.Cluster)
 				if a.store.onDisk != nil {
@@ -138,6 +138,9 @@ func (a *attendance) callRoll(ctx context.Context) {
 			default:
 				if heard[id] = reply; reply.Origin != "" {
 					a.store.seats.hear(&reply)
+				}
+				if own.Leader != "" && reply.Leader == own.Leader {
+					a.store.identity.learnFounders(reply.Founders)
 				}
 			}
 		})

@@ -166,7 +166,7 @@ func (d *disk) incarnation() (string, error) {
 	return string(stored), err
 }
 
-// founders returns the incarnations that took part in the bootstrap, as far as this server saw.
+// founders returns the incarnations that took part in the bootstrap, as far as this server saw or was told.
 func (d *disk) founders() ([]string, error) {
 	stored, err := d.text(keyFounders)
 	return strings.Fields(stored), err

@@ -104,7 +104,8 @@
 //
 // The origin is drawn when a cluster is bootstrapped, or made anew of a survivor by Recover, and kept by all who join it. Servers of different
 // origins refuse each other's Raft traffic: two clusters that were formed apart, say because a lone master
-// was down when its new peers were started, would otherwise overwrite each other's log.
+// was down when its new peers were started, would otherwise overwrite each other's log. Clusters that were founded at the same
+// addresses have the same origin, so servers also compare the founders (identity.go). Copies of one cluster's directories can't be told apart.
 //
 // # Goroutines
 //

@@ -29,7 +29,7 @@ func TestFounderWithoutItsOriginIsNoOtherCluster(t *testing.T) {
 	older := messenger{part: slow.messenger.part, idle: map[string]net.Conn{}}
 	defer older.closeIdle(nil)
 	for origin, want := range map[string]int32{"": 0, "0123": 1} {
-		if _, err := older.send(t.Context(), other.id, admitRequest{Op: opHello, Member: true, Origin: origin}); err != nil {
+		if _, err := older.send(t.Context(), other.id, admitRequest{Op: opHello, Member: true, identity: identity{Origin: origin}}); err != nil {
 			t.Fatal(err)
 		}
 		if n := alarms.Swap(0); n != want {

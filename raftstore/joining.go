@@ -93,10 +93,9 @@ func (j *joiner) admission(ctx context.Context) (added bool, err error) {
 			odd = waitingError(r.ID + " has founded the cluster without this " + j.words.server + ", which waits for a leader")
 		case r.Stage != stageRunning:
 			founders = append(founders, r.Incarnation)
-		case own.Stage != stageEmpty && r.Origin != own.Origin:
-			return false, fmt.Errorf("%s belongs to another cluster, of %v: stop one of them, and empty its directory "+
-				"if it shall join the other", r.ID, r.Members)
-		case len(running) > 0 && r.Origin != running[0].Origin:
+		case own.Stage != stageEmpty && !own.sameCluster(r.identity):
+			return false, j.strangerAt(&r)
+		case len(running) > 0 && !r.sameCluster(running[0].identity):
 			return false, fmt.Errorf("%s and %s belong to different clusters", running[0].ID, r.ID)
 		default:
 			running = append(running, r)
@@ -130,6 +129,16 @@ func (j *joiner) admission(ctx context.Context) (added bool, err error) {
 		return false, waitingError(fmt.Sprintf("%d of %d masters of %v are up", len(founders), len(j.peers), j.peers))
 	}
 	return false, j.form(peers, founders)
+}
+
+// strangerAt says what to do about a server of another cluster. A stranger at a former address is in the way, too: the other servers of this
+// store still know their former addresses, and must not be led there.
+func (j *joiner) strangerAt(r *admitReply) error {
+	if j.was != "" && !slices.Contains(j.peers, r.ID) {
+		return fmt.Errorf("another cluster runs at the former addresses of this one, %v: stop that cluster until this one has started and "+
+			"recorded its new addresses", r.Members)
+	}
+	return fmt.Errorf("%w, of %v: stop one of them, and empty its directory if it shall join the other", otherCluster(r.ID), r.Members)
 }
 
 // waitingFor names the peers that have not answered. It returns nil if all have.
@@ -181,7 +190,7 @@ func (j *joiner) founding(ctx context.Context, replies []admitReply) []string {
 // form bootstraps the cluster of peers. The other founders do the same.
 func (j *joiner) form(peers, founders []string) error {
 	o := newOrigin(peers)
-	if err := errors.Join(j.prepareMachine(), j.store.disk.setOrigin(o), j.store.disk.setFounders(founders)); err != nil {
+	if err := errors.Join(j.prepareMachine(), j.store.disk.setOrigin(o), j.store.identity.setFounders(founders)); err != nil {
 		return fmt.Errorf("prepare bootstrap in %s: %w", j.cfg.Dir, err)
 	}
 	if err := j.store.raft.BootstrapCluster(configurationOf(peers)).Error(); err != nil {
@@ -214,7 +223,7 @@ func (j *joiner) comeBack(ctx context.Context, leader string) (added bool, err e
 	if err != nil || len(o) != len(origin{}) {
 		return false, fmt.Errorf("%s reported a malformed origin %q", leader, reply.Origin)
 	}
-	if err := errors.Join(j.store.seats.take(reply.Generations), j.prepareMachine()); err != nil {
+	if err := errors.Join(j.store.seats.take(reply.Generations), j.prepareMachine(), j.store.identity.setFounders(reply.Founders)); err != nil {
 		return false, err
 	}
 	if err := j.enter(origin(o)); err != nil {

@@ -179,7 +179,7 @@ func (s *seats) confirm(ctx context.Context, voters []string) {
 			replies, _, _ := s.store.joiner.survey(ctx, own)
 			for _, r := range replies {
 				switch {
-				case r.Origin != own.Origin:
+				case !own.sameCluster(r.identity):
 				case s.hear(&r):
 					s.logger.Warn("raft: another directory has taken the place of this "+s.words.server+": this one never votes again", "dir", s.cfg.Dir)
 					return

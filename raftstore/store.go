@@ -51,6 +51,7 @@ type Store struct {
 	salvage    *salvage
 	seats      *seats
 	turns      *turns
+	identity   *identityKeeper
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
 	readyTerm atomic.Uint64
@@ -111,9 +112,9 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	p := part{&s.settings, s}
 	s.joiner, s.messenger, s.attendance, s.balancer = &joiner{part: p}, &messenger{part: p, idle: map[string]net.Conn{}}, newAttendance(p), &balancer{part: p}
 	s.office, s.timer, s.salvage, s.seats = newOffice(p), &electionTimer{part: p}, &salvage{part: p}, &seats{part: p}
-	s.turns = &turns{part: p}
+	s.turns, s.identity = &turns{part: p}, &identityKeeper{part: p}
 	s.pacer = &idlePacer{tick: s.tick(), closing: ctx.Done(), followers: map[raft.ServerID]acknowledged{}}
-	s.stream.admit = s.messenger.serveAdmission
+	s.stream.admit, s.stream.verify = s.messenger.serveAdmission, s.identity.verify
 	bridge := &logBridge{to: cfg.Logger, name: "raft"}
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.stream, MaxPool: 3, Timeout: cfg.Timeouts.Request, Logger: bridge, MsgpackUseNewTimeFormat: true,
@@ -137,8 +138,8 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	if s.joiner.incarnation, err = s.disk.incarnation(); err != nil {
 		return nil, fmt.Errorf("read incarnation in %s: %w", cfg.Dir, err)
 	}
-	if err := s.seats.load(); err != nil {
-		return nil, fmt.Errorf("read the generations in %s: %w", cfg.Dir, err)
+	if err := errors.Join(s.seats.load(), s.identity.load()); err != nil {
+		return nil, fmt.Errorf("read the generations and the founders in %s: %w", cfg.Dir, err)
 	}
 	recovered, err := s.disk.text(keyRecovered)
 	if err != nil {

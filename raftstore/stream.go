@@ -19,7 +19,7 @@ const (
 	channelState = 2 // followed by the origin, then the state of a DiskMachine
 )
 
-// origin tells clusters apart. It comes with the bootstrap and stays.
+// origin is the part of an identity that every connection of Raft carries. It comes with the bootstrap and stays.
 type origin [16]byte
 
 // maxStrangers bounds the connections that are not, or not yet, Raft's, so that those that say nothing
@@ -32,17 +32,18 @@ type stream struct {
 	ln        net.Listener
 	id        string
 	dial      func(address string, timeout time.Duration) (net.Conn, error)
-	timeout   time.Duration                    // to name the channel
-	admit     func(conn net.Conn) (again bool) // serves a request of channelAdmit
-	receive   func(conn net.Conn)              // serves a connection of channelState; nil refuses it
-	origin    atomic.Pointer[origin]           // only servers of this origin reach Raft; nil: none do
-	raftIn    chan net.Conn                    // to raft.NetworkTransport
-	quiet     <-chan struct{}                  // closed when connections may go there
-	seated    chan struct{}                    // closed when this directory may take part in Raft: see Seat
-	strangers chan struct{}                    // semaphore
-	done      chan struct{}                    // closed by Close
-	wg        sync.WaitGroup                   // accept loop and accepted connections
-	mu        sync.Mutex                       // guards the rest
+	timeout   time.Duration                     // to name the channel
+	admit     func(conn net.Conn) (again bool)  // serves a request of channelAdmit
+	verify    func(string, time.Duration) error // refuses an address at which another cluster runs
+	receive   func(conn net.Conn)               // serves a connection of channelState; nil refuses it
+	origin    atomic.Pointer[origin]            // only servers of this origin reach Raft; nil: none do
+	raftIn    chan net.Conn                     // to raft.NetworkTransport
+	quiet     <-chan struct{}                   // closed when connections may go there
+	seated    chan struct{}                     // closed when this directory may take part in Raft: see Seat
+	strangers chan struct{}                     // semaphore
+	done      chan struct{}                     // closed by Close
+	wg        sync.WaitGroup                    // accept loop and accepted connections
+	mu        sync.Mutex                        // guards the rest
 	conns     map[*peerConn]struct{}
 	closed    bool
 }
@@ -150,6 +151,11 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 func (s *stream) dialChannel(address string, channel byte, timeout time.Duration) (net.Conn, error) {
 	if channel != channelAdmit && !s.awaitSeat(timeout) {
 		return nil, fmt.Errorf("dial %s: too few voters have confirmed that this directory is current", address)
+	}
+	if channel != channelAdmit {
+		if err := s.verify(address, timeout); err != nil {
+			return nil, err
+		}
 	}
 	conn, err := s.dial(address, timeout)
 	if err != nil {
