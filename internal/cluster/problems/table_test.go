@@ -208,7 +208,7 @@ func TestEveryKind(t *testing.T) {
 }
 
 func TestManualListsTheTable(t *testing.T) {
-	const path, head = "../../../docs/reference/problems.md", "| kind | weight | message | advice | command |\n|---|---|---|---|---|\n"
+	const path, head = "../../../docs/reference/problems.md", "| kind | weight | message | command |\n|---|---|---|---|\n"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -217,14 +217,14 @@ func TestManualListsTheTable(t *testing.T) {
 	text += head
 	for _, r := range table {
 		f := Fields{}
-		for _, match := range placeholder.FindAllStringSubmatch(fmt.Sprint(r.what, r.then, r.details, r.command), -1) {
+		for _, match := range placeholder.FindAllStringSubmatch(fmt.Sprint(r.what, r.command), -1) {
 			f[strings.ToLower(match[1])] = strings.ToUpper(match[1])
 		}
 		p := New(r.kind, f)
 		if p.Command != "" {
 			p.Command = "`" + p.Command + "`"
 		}
-		text += fmt.Sprintf("| `%s` | %s%s | %s | %s | %s |\n", p.Kind, p.Weight, map[bool]string{true: ", unsafe"}[p.Unsafe], p.What, p.Advice(), p.Command)
+		text += fmt.Sprintf("| `%s` | %s%s | %s | %s |\n", p.Kind, p.Weight, map[bool]string{true: ", unsafe"}[p.Unsafe], p.What, p.Command)
 	}
 	wantFile(t, path, text)
 }
