@@ -3,6 +3,10 @@ package console
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,6 +23,8 @@ const (
 	maxRestoredVersions = 200_000
 	rewindTime          = "2006-01-02 15:04:05.000"
 )
+
+var errMalformedTime = errors.New("malformed time")
 
 func (p *place) restoreButton(folder string) button {
 	return button{Text: "Restore folder", Name: "restore", Target: link("objects", "bucket", p.bucket, "prefix", folder, "deleted", "yes")}
@@ -37,13 +43,19 @@ func restoreFolder(p *place) error {
 	ctx, cancel := context.WithTimeout(p.ctx, copyTimeout)
 	defer cancel()
 	to, err := p.timeToRestore(ctx)
-	if err != nil {
+	if errors.Is(err, errMalformedTime) {
+		p.showRestoreForm(p.param("time"), panel{Title: "Restore this folder?", Button: "Preview", Problem: "Give a time such as 2026-03-01 14:30:00."})
+		return nil
+	} else if err != nil {
 		return err
 	}
-	// A rewind also undoes later writes. So it runs only for the time whose effects the visitor has seen.
+	// A rewind also undoes later writes. So it runs only if it still has the effects that the visitor has seen.
 	at := to.UTC().Format(rewindTime)
-	dryRun := string(p.form().Peek("previewed")) != at
-	sum, err := p.rewind(ctx, to, dryRun)
+	sum, err := p.rewind(ctx, to, true)
+	dryRun := err != nil || string(p.form().Peek("previewed")) != sum.digest
+	if !dryRun {
+		sum, err = p.rewind(ctx, to, false)
+	}
 	switch {
 	case gateway.HasCode(err, "InvalidBucketState"):
 		return &refusal{http.StatusConflict, "A restore needs versioning. Enable it under Settings first."}
@@ -70,32 +82,43 @@ func restoreFolder(p *place) error {
 }
 
 func (p *place) askToRestore(at string, sum *rewindSum) {
-	p.showPath(p.folder())
-	box := panel{Name: "restore", Title: "Restore " + amount.Of(sum.keys["restore"], "object") + "?", Button: "Restore",
+	box := panel{Title: "Restore " + amount.Of(sum.keys["restore"], "object") + "?", Button: "Restore",
 		Help: "The whole folder will look as it did at this time, so later changes are undone, too. All versions stay. " +
 			"The restored copies take " + size(sum.bytes).Text + ".",
-		Fields: []field{{Name: "time", Label: "Time, in UTC", Value: at, Required: true}, {Name: "previewed", Value: at}}}
+		Fields: []field{{Name: "previewed", Value: sum.digest}}}
+	if p.form().Has("previewed") {
+		box.Problem = "Nothing was restored yet, because the time or the folder has changed since the last preview. "
+	}
 	if n := sum.keys["delete"]; n > 0 {
-		box.Problem = "This hides " + amount.Of(n, "object") + " that did not exist at that time. "
+		box.Problem += "This hides " + amount.Of(n, "object") + " that did not exist at that time. "
 	}
 	if n := sum.keys["gone"]; n > 0 {
 		box.Problem += amount.Of(n, "object") + " can't go back, because the version of that time is gone."
 	}
-	p.Text, p.Panels = strings.Join(sum.first, "\n"), []panel{box}
+	p.Text = strings.Join(sum.first, "\n")
+	p.showRestoreForm(at, box)
+}
+
+func (p *place) showRestoreForm(at string, box panel) {
+	p.showPath(p.folder())
+	box.Name, box.Fields = "restore", append(box.Fields, field{Name: "time", Label: "Time, in UTC", Value: at, Required: true})
+	p.Panels = []panel{box}
 	p.Links = []cell{{Text: "Cancel", Link: link("objects", "bucket", p.bucket, "prefix", p.folder(), "deleted", "yes")}}
 }
 
 // A rewindSum sums up the finished steps of a rewind.
 type rewindSum struct {
-	began time.Time
-	keys  map[string]int // by action
-	bytes uint64
-	first []string // lines about the first keys
+	began  time.Time
+	keys   map[string]int // by action
+	bytes  uint64
+	first  []string // lines about the first keys
+	digest string   // of the time and of all actions
 }
 
 func (p *place) rewind(ctx context.Context, to time.Time, dryRun bool) (rewindSum, error) {
 	const shown = 10
-	sum := rewindSum{keys: map[string]int{}}
+	sum, digest := rewindSum{keys: map[string]int{}}, sha256.New()
+	fmt.Fprintln(digest, to.UnixMilli())
 	for from, more := "", true; more; more = from != "" {
 		step, err := p.s3.Rewind(ctx, p.bucket, p.folder(), to, dryRun, from)
 		if err != nil {
@@ -103,6 +126,7 @@ func (p *place) rewind(ctx context.Context, to time.Time, dryRun bool) (rewindSu
 		}
 		sum.began, from = cmp.Or(sum.began, step.Began), step.Next
 		for _, e := range step.Entries {
+			fmt.Fprintf(digest, "%s %q %q\n", e.Action, e.Key, e.ID)
 			sum.keys[e.Action]++
 			sum.bytes += e.Size
 			if len(sum.first) < shown {
@@ -112,6 +136,7 @@ func (p *place) rewind(ctx context.Context, to time.Time, dryRun bool) (rewindSu
 			}
 		}
 	}
+	sum.digest = hex.EncodeToString(digest.Sum(nil))
 	return sum, nil
 }
 
@@ -120,7 +145,7 @@ func (p *place) timeToRestore(ctx context.Context) (time.Time, error) {
 	if text := strings.TrimSpace(p.param("time")); text != "" {
 		to, err := time.Parse(time.DateTime, strings.TrimSuffix(text, " UTC"))
 		if err != nil {
-			return to, badInput("Give a time such as 2026-03-01 14:30:00.")
+			return to, errMalformedTime
 		}
 		return to, nil
 	}

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -24,10 +25,11 @@ func showPolicies(v *visit) error {
 		}
 	}
 	name, document := field{Name: "name", Label: "Name", Required: true}, field{Name: "document", Label: "Policy", Lines: 12}
+	edited := field{Name: "edited"}
 	if v.param("do") == "template" {
 		name.Value, document.Value, err = chosenTemplate(v)
 		if slices.ContainsFunc(policies, func(p keyring.Entry) bool { return p.Name == name.Value }) {
-			name.Value = "" // saving would replace that policy
+			name.Value = "" // the name is taken
 		}
 	}
 	var rows [][]cell
@@ -39,12 +41,12 @@ func showPolicies(v *visit) error {
 		rows = append(rows, []cell{{Text: title}, listCell(holders[p.Name]),
 			{Buttons: []button{{Text: "Edit", Link: link("policies", "edit", p.Name)}, actionButton("Delete", "dropPolicy", p.Name)}}})
 		if p.Name == v.param("edit") && v.param("do") != "template" {
-			name.Value, document.Value = p.Name, indented(p.Document)
+			name.Value, edited.Value, document.Value = p.Name, p.Name, indented(p.Document)
 		}
 	}
 	v.tabulate("policy document", rows, "Name", "Attached to", "Manage")
 	v.Table.Empty = "There are no policies here. A policy gives finer rights than a list of actions, and can deny."
-	v.Panels = []panel{templatePanel(v), v.refill(panel{Name: "policy", Title: "Create or change a policy", Button: "Save", Fields: []field{name, document},
+	v.Panels = []panel{templatePanel(v), v.refill(panel{Name: "policy", Title: "Create or change a policy", Button: "Save", Fields: []field{name, document, edited},
 		Help: "A policy in IAM's format, as JSON. Attach it under Users or Groups."})}
 	return err
 }
@@ -58,7 +60,16 @@ func saveUserPolicy(v *visit) error {
 		return err
 	}
 	name := strings.TrimSpace(v.param("name"))
-	if _, err := records.Set(v.asking, keyring.Policy, name, func(e *keyring.Entry) { e.Document = []byte(v.param("document")) }); err != nil {
+	// The editor says which policy it has opened, and replaces no other. A script that posts only a name replaces that policy.
+	mayReplace := !v.form().Has("edited") || string(v.form().Peek("edited")) == name
+	_, err = records.Update(v.asking, keyring.Policy, name, func(e *keyring.Entry, exists bool) error {
+		if exists && !mayReplace {
+			return errors.New("the name is taken. Choose another name, or press Edit beside that policy")
+		}
+		e.Document = []byte(v.param("document"))
+		return nil
+	})
+	if err != nil {
 		return notSaved("The policy was not saved", err)
 	}
 	httpx.Concerns(v.http, "policy "+name)

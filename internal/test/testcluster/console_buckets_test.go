@@ -385,6 +385,10 @@ func TestConsolePolicyTemplates(t *testing.T) {
 		document := regexp.MustCompile(`>([^<]*)</textarea>`).FindStringSubmatch(s.submit("/ui/policies", `value="`+name+`"`, form...))[1]
 		s.submit("/ui/policies", "was saved", "do", "policy", "name", name, "document", html.UnescapeString(document))
 		s.submit("/ui/policies", `name="name" value=""`, form...) // the name is taken now
+		waitShown(t, s.m, "/ui/policies?edit="+name, `name="edited" value="`+name+`"`, s.cookie)
+		s.submit("/ui/policies", "was saved", "do", "policy", "name", name, "edited", name, "document", html.UnescapeString(document))
+		s.submit("/ui/policies", "the name is taken", "do", "policy", "name", name, "edited", "",
+			"document", `{"Statement": {"Effect": "Allow", "Action": "s3:*", "Resource": "*"}}`)
 		s.save("users", "create", name, "policies", name)
 		key := s.createKey(name, "The rights of the user with this name")
 		u := logInAt(t, s.m, key.AccessKey, key.Secret)

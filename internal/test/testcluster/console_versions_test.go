@@ -173,15 +173,23 @@ func TestConsoleRestoresFolder(t *testing.T) {
 	}
 	moment := regexp.MustCompile(`\d+-\d+-\d+ [\d:]+\.\d+`)
 	at := moment.FindString(page)
-	writer.submit(restore, "needs the right Admin", "do", "restore", "time", at, "previewed", at)
-	s.submit(restore, "Restore 0 objects?", "do", "restore", "time", "2001-01-01 00:00:00", "previewed", at)
-	s.submit(restore, "Give a time", "do", "restore", "time", "noon")
+	confirmation := func(preview, at string) []string {
+		return []string{"do", "restore", "time", at, "previewed", regexp.MustCompile(`name="previewed" value="(\w+)"`).FindStringSubmatch(preview)[1]}
+	}
+	writer.submit(restore, "needs the right Admin", confirmation(page, at)...)
+	s.submit(restore, "Restore 0 objects?", confirmation(page, "2001-01-01 00:00:00")...)
+	if again := s.submit(restore, "Give a time", confirmation(page, "noon")...); !strings.Contains(again, `value="noon"`) {
+		t.Errorf("the form is gone: %s", again)
+	}
+	s.want(201, s.put("films", "<d>/after the preview", "content"))
+	page = s.submit(restore, "since the last preview. This hides 2 objects", confirmation(page, at)...)
 	has(404, "<d>/<a>")
-	has(200, "<d>/new")
+	has(200, "<d>/new", "<d>/after the preview")
 
-	undo := moment.FindString(s.submit(restore, "Restored 2 objects", "do", "restore", "time", at, "previewed", at))
+	undo := moment.FindString(s.submit(restore, "Restored 2 objects", confirmation(page, at)...))
 	has(200, "<d>/<a>", "<d>/sub/b")
 	has(404, "<d>2", "<d>/new")
-	s.submit(restore, "Restored 1 object", "do", "restore", "time", undo, "previewed", undo)
+	page = s.submit(restore, "Restore 2 objects?", "do", "restore", "time", undo)
+	s.submit(restore, "Restored 2 objects", confirmation(page, undo)...)
 	has(200, "<d>/new")
 }
