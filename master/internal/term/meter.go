@@ -13,6 +13,8 @@ const (
 	meterMemory = 30 * time.Minute
 	// meterIdle is the silence after which work counts as stopped. Running steps report every few seconds.
 	meterIdle = time.Minute
+	// meterWarmUp is the time after which a rate counts, however little is done.
+	meterWarmUp = 10 * time.Minute
 	// stepSilence is the silence after which no step is running.
 	stepSilence = 15 * time.Second
 )
@@ -42,10 +44,12 @@ func (m *Meter) Add(now time.Time, bytes uint64) {
 }
 
 // Rate returns bytes per second. It is 0 for work that has stopped, or has only just begun.
-func (m *Meter) Rate(now time.Time) uint64 {
+func (m *Meter) Rate(now time.Time, leftBytes uint64) uint64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if now.Sub(m.last) > meterIdle || m.seconds < 1 {
+	// The smallest volumes end first, and say nothing about the large volumes that are still under way.
+	isEarly := m.seconds < meterWarmUp.Seconds() && m.bytes < float64(min(leftBytes/100, 1<<30))
+	if now.Sub(m.last) > meterIdle || m.seconds < 1 || isEarly {
 		return 0
 	}
 	return uint64(math.Round(m.bytes / m.seconds))
