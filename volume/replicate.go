@@ -28,7 +28,7 @@ const receiveBytes = 12 << 20
 func (s *Server) serveVolumes(store *storage.Store) {
 	self := replication.Server(s.node.Self.Name)
 	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node, s.scrub}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
-		ReceiveBytes: receiveBytes})
+		ReceiveBytes: receiveBytes, Cluster: s.node.Cluster})
 	s.catchUp = &catchUp{Links: s.node.Links, copies: logSource{s.node, s.scrub}}
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.catchUp, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,

@@ -44,6 +44,8 @@ type Config struct {
 	// Dial connects to a server of a name; by default over TCP, to the address which the name is.
 	Dial   func(ctx context.Context, name string) (net.Conn, error)
 	Logger *slog.Logger
+	// Cluster returns the id of this server's cluster, or "". Each connection names it, so that the other end can refuse a stranger.
+	Cluster func() string
 
 	// QueueFrames bounds what waits for one server: 4096.
 	QueueFrames int
@@ -64,6 +66,9 @@ func (c *Config) fill() {
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
+	}
+	if c.Cluster == nil {
+		c.Cluster = func() string { return "" }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -184,7 +184,7 @@ func (p *peer) connect() (net.Conn, error) {
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.Close() }) // the handshake too ends with ctx
-	err = Upgrade(conn, p.to, p.links.cfg.Self)
+	err = upgrade(conn, p.to, p.links.cfg.Self, p.links.cfg.Cluster())
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}

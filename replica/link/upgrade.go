@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/url"
 	"strings"
 
 	"weed/internal/wire"
@@ -25,11 +26,17 @@ const (
 
 // Upgrade asks at the other end of a new connection, which is to be server to, for the protocol of this package in
 // the name of self. It waits for the answer as long as the connection's deadlines allow.
-func Upgrade(conn net.Conn, to, self replication.Server) error {
+func Upgrade(conn net.Conn, to, self replication.Server) error { return upgrade(conn, to, self, "") }
+
+func upgrade(conn net.Conn, to, self replication.Server, cluster string) error {
 	if !isName(to) || !isName(self) {
 		return fmt.Errorf("%w: %q and %q are not both names of servers", ErrRefused, to, self)
 	}
-	request := "GET " + wire.PathReplicate + " HTTP/1.1\r\nHost: " + string(to) + "\r\nConnection: Upgrade\r\nUpgrade: " +
+	path := wire.PathReplicate
+	if cluster != "" {
+		path += "?" + wire.ClusterParam + "=" + url.QueryEscape(cluster)
+	}
+	request := "GET " + path + " HTTP/1.1\r\nHost: " + string(to) + "\r\nConnection: Upgrade\r\nUpgrade: " +
 		Protocol + "\r\nFrom: " + string(self) + "\r\n\r\n"
 	if _, err := conn.Write([]byte(request)); err != nil {
 		return fmt.Errorf("ask for replication: %w", err)

@@ -14,7 +14,7 @@ import (
 const proofPatience = 3 * time.Second
 
 // TwinAt returns a port of a row that another store with the same secret has or is about to take, or 0. Servers that move call their former
-// addresses, and only the secret tells them that strangers are there. So a store that left its ports to a twin would merge with the twin.
+// addresses, so a store that left its ports to a twin would wait for that twin to stop. It would even merge with a copy of itself.
 func (c *Chooser) TwinAt(ctx context.Context, own *secret.Secret, host string, first, count int) int {
 	for port := first; port < first+count; port++ {
 		address := net.JoinHostPort(host, strconv.Itoa(port))

@@ -90,3 +90,10 @@ func Parse(text string) (id ID, err error) {
 	}
 	return ID(b), nil
 }
+
+// Unrelated reports whether two texts are the ids of Strange clusters. A server that names no id may belong to any cluster.
+func Unrelated(a, b string) bool {
+	one, _ := Parse(a)
+	other, _ := Parse(b)
+	return !one.IsZero() && !other.IsZero() && one.Compare(other) == Strange
+}

@@ -42,3 +42,13 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestUnrelated(t *testing.T) {
+	t.Parallel()
+	own := New()
+	for other, want := range map[ID]bool{own: false, own.Next(): false, {}: false, New(): true} {
+		if Unrelated(own.String(), other.String()) != want || Unrelated(other.String(), own.String()) != want {
+			t.Errorf("%q and %q: want %t", own, other, want)
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -71,4 +72,43 @@ func TestMachinesGetNewAddresses(t *testing.T) {
 		t.Error("the damage was not noticed")
 	}
 	c.putObjects(damaged.s3, "/new")
+}
+
+// Two stores with one secret are founded at the same addresses, so their servers and volumes have the same names. Then the first store moves.
+func TestMovedStoreKeepsOutOfTheStoreAtItsFormerAddresses(t *testing.T) {
+	t.Parallel()
+	stayed := newMachines(t, 6, func() testcluster.Place { return testcluster.FreePlace(t) })
+	moved := *stayed
+	stayed.all, moved.all = stayed.all[:3], stayed.all[3:]
+	start := func(c *machines) {
+		for _, m := range c.all {
+			c.join(m)
+		}
+	}
+	fill := func(bucket string) {
+		start(stayed)
+		stayed.putObjects(stayed.all[0].s3, bucket)
+		stayed.awaitWell()
+	}
+	fill("/moved")
+	for i, m := range stayed.all {
+		m.Kill()
+		m.dir, moved.all[i].dir = moved.all[i].dir, m.dir
+	}
+	fill("/stayed")
+
+	start(&moved)
+	for _, refusal := range []string{"masters disagree.*at the former addresses", "members disagree.*at the former addresses", "replication: no connection.*409 Conflict"} {
+		testcluster.WaitFor(t, "the moved store is refused", func() error {
+			if !regexp.MustCompile(refusal).MatchString(moved.all[0].Log() + moved.all[1].Log() + moved.all[2].Log()) {
+				return fmt.Errorf("no log has %q", refusal)
+			}
+			return nil
+		})
+	}
+	stayed.wantObjects(stayed.all[1].s3, "/stayed")
+	for _, m := range stayed.all {
+		m.Kill()
+	}
+	moved.wantObjects(moved.all[1].s3, "/moved")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/replica/link"
@@ -22,6 +23,12 @@ func (s *handler) getReplicate(ctx *fasthttp.RequestCtx) {
 	from, err := s.node.Links.Accept(string(h.Peek(fasthttp.HeaderUpgrade)), string(ctx.Host()), string(h.Peek(fasthttp.HeaderFrom)))
 	if err != nil {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, err.Error())
+		return
+	}
+	// A server that has moved calls the former addresses of its peers until a master tells it better. Another store may run there, with the
+	// same names and volume ids.
+	if clusterid.Unrelated(string(ctx.QueryArgs().Peek(wire.ClusterParam)), s.node.Cluster()) {
+		s.fail(ctx, core.ErrOtherMasters)
 		return
 	}
 	httpx.Hijack(ctx, link.Protocol, func(conn net.Conn) {
