@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
@@ -24,6 +25,9 @@ const (
 
 // membership says which masters this server follows.
 type membership struct {
+	// published is id for readers such as replication, which must not wait for a write to a disk that hangs.
+	published atomic.Pointer[clusterid.ID]
+
 	node    *core.Node
 	masters []string // as configured
 
@@ -84,9 +88,13 @@ func (m *membership) keep() {
 
 // cluster returns the id of the cluster that the server belongs to, the zero one while it has heard of none.
 func (m *membership) cluster() clusterid.ID {
+	if id := m.published.Load(); id != nil {
+		return *id
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.load()
+	m.published.Store(new(m.id))
 	return m.id
 }
 
@@ -143,6 +151,7 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 		m.node.Log.Warn("this server switches to another cluster of masters", "master", master, "cluster", id.String(), "before", m.id.String())
 	}
 	m.id, m.kept = id, next
+	m.published.Store(&id)
 	m.keep()
 	return nil
 }

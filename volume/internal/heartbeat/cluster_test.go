@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
@@ -43,5 +44,21 @@ func TestWhichMastersAreFollowed(t *testing.T) {
 				t.Errorf("got %v, want %q", err, row.want)
 			}
 		})
+	}
+}
+
+func TestClusterIsKnownWhileItsFileIsWritten(t *testing.T) {
+	m := &membership{loaded: true, id: clusterid.New()}
+	want, got := m.cluster(), make(chan clusterid.ID, 1)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	go func() { got <- m.cluster() }()
+	select {
+	case id := <-got:
+		if id != want {
+			t.Errorf("got %v, want %v", id, want)
+		}
+	case <-time.After(20 * time.Second):
+		t.Error("the reader waits for the write")
 	}
 }
