@@ -139,7 +139,7 @@ func (a *attendance) callRoll(ctx context.Context) {
 				if heard[id] = reply; reply.Origin != "" {
 					a.store.seats.hear(&reply)
 				}
-				if own.Leader != "" && reply.Leader == own.Leader {
+				if id == own.Leader { // this server's log is the leader's log
 					a.store.identity.learnFounders(reply.Founders)
 				}
 			}

@@ -20,7 +20,7 @@ type identity struct {
 }
 
 // hasOtherFounders reports whether two servers are known to stem from separate bootstraps. The lists of one cluster may differ, but each
-// is a majority of the same peers, so they overlap.
+// is a majority of the same peers, so they overlap. A founder that a later bootstrap has bypassed counts as a stranger.
 func (i identity) hasOtherFounders(other identity) bool {
 	shared := func(founder string) bool { return slices.Contains(other.Founders, founder) }
 	return len(i.Founders) > 0 && len(other.Founders) > 0 && !slices.ContainsFunc(i.Founders, shared)
@@ -60,7 +60,7 @@ func (k *identityKeeper) setFounders(founders []string) error {
 	return k.store.disk.setFounders(founders)
 }
 
-// learnFounders is for a server that joined under an earlier release, and so got no founders. It takes those of another member.
+// learnFounders is for a server that joined under an earlier release, and so got no founders. It takes the leader's list.
 func (k *identityKeeper) learnFounders(founders []string) {
 	known := k.founders.Load()
 	if len(*known) > 0 || len(founders) == 0 || !k.founders.CompareAndSwap(known, &founders) {
