@@ -49,7 +49,7 @@ func restoreFolder(p *place) error {
 	} else if err != nil {
 		return err
 	}
-	// A rewind also undoes later writes. So it runs only if it still has the effects that the visitor has seen.
+	// A rewind also undoes later writes. So it runs only if it still does the same to the same keys as in the preview.
 	at := to.UTC().Format(rewindTime)
 	sum, err := p.rewind(ctx, to, true)
 	dryRun := err != nil || string(p.form().Peek("previewed")) != sum.digest
@@ -88,6 +88,7 @@ func (p *place) askToRestore(at string, sum *rewindSum) {
 		Fields: []field{{Name: "previewed", Value: sum.digest}}}
 	if p.form().Has("previewed") {
 		box.Problem = "Nothing was restored yet, because the time or the folder has changed since the last preview. "
+		box.Help += " If clients keep writing to the folder, stop them, or use weed bucket rewind."
 	}
 	if n := sum.keys["delete"]; n > 0 {
 		box.Problem += "This hides " + amount.Of(n, "object") + " that did not exist at that time. "
