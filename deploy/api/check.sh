@@ -17,9 +17,14 @@ programs='package weed/cmd/(bench|scale): removed'
 # A program can't name an internal type, so the type may move to another folder. This matches a type that has changed in nothing else.
 without_folders() { sed -E 's#weed/internal/([a-z]+/)+#weed/internal/#g' | grep -vP ': changed from (.+) to \1$' || (($? == 1)); }
 
+# Loading the module takes most of the time, so all comparisons share one export.
+present=$(mktemp)
+trap 'rm -f "$present"' EXIT
+"$1" -m -w "$present" weed
+
 for release in *.zip; do
 	# apidiff exits with 0 also when it finds something.
-	changes=$("$1" -m -incompatible -allow-internal "$release" weed | without_folders)
+	changes=$("$1" -m -incompatible -allow-internal "$release" "$present" | without_folders)
 	breaks=$(grep -P "^- (?!$programs|(package weed|\.)/internal/(?!$handed_out))" <<<"$changes") || (($? == 1))
 	if [[ -n $breaks ]]; then
 		printf 'These changes break programs that use the release %s. Keep the old names, and add new ones:\n%s\n' \
