@@ -56,3 +56,5 @@ func TestErasureBesideARelease(t *testing.T) {
 func TestEncodingBesideRelease040(t *testing.T) { encodeBeside(t, "0.4.0") }
 
 func TestEncodingBesideRelease050(t *testing.T) { encodeBeside(t, "0.5.0") }
+
+func TestEncodingBesideRelease060(t *testing.T) { encodeBeside(t, "0.6.0") }

@@ -52,11 +52,11 @@ func (c diskMachines) awaitLayout(dir, text string, times int) {
 	})
 }
 
-func TestSurviveIsRaised(t *testing.T) {
-	raiseSurvive(t, releases.Last, func(c diskMachines, m *machine) {
-		c.wantObjects(m.s3, "/without")
-		m.Term()
-	})
+func TestSurviveIsRaised(t *testing.T) { raiseSurvive(t, releases.Last, servesTheRaisedStore) }
+
+func servesTheRaisedStore(c diskMachines, m *machine) {
+	c.wantObjects(m.s3, "/without")
+	m.Term()
 }
 
 // raiseSurvive gives a store of a release five seats and a second parity shard, and then takes two disks at once.
