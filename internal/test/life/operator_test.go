@@ -13,6 +13,7 @@ import (
 
 	"weed/internal/security/secret"
 	"weed/internal/test/pgtest"
+	"weed/internal/test/releases"
 )
 
 func (l *life) add(args []string) { l.home.addDisk(args[0]) }
@@ -22,12 +23,17 @@ func (l *life) remove(args []string) {
 	m.disks = slices.DeleteFunc(m.disks, func(d *disk) bool { return d == gone })
 }
 
-// install chooses the binary for the next start of each machine.
+// install chooses the binary for the next start of each machine: "new", "release" for the last release, or the number of a release.
 func (l *life) install(args []string) {
-	if l.binary = l.toolBinary; args[0] == "release" {
+	switch args[0] {
+	case "new":
+		l.binary = l.toolBinary
+	case "release":
 		if l.binary = *release; l.binary == "" {
 			l.t.Fatal("this step needs -life.release")
 		}
+	default:
+		l.binary = releases.Program(l.t, args[0])
 	}
 }
 

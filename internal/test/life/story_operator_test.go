@@ -29,9 +29,9 @@ func (s *story) restartOneByOne(whileDown func(machine string)) {
 func (s *story) upgrade() bool {
 	s.say("install new")
 	s.restartOneByOne(func(string) {})
-	s.say("unstriped")
+	s.checkStripes()
 	s.say("shell store.upgrade -yes")
-	s.isOld = false
+	s.isOld, s.hasOldFormat = false, false
 	return true
 }
 

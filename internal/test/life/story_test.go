@@ -31,6 +31,7 @@ type story struct {
 	losses                                  int // that the store is set to survive, or 0
 
 	isErasureOff, areStripesOff bool // by a flag
+	hasOldFormat                bool // of 0.6.0, which has no stripes
 	wroteStripes                bool // when the store has last settled
 
 	sectors    int // that have gone bad
@@ -40,12 +41,14 @@ type story struct {
 // settleTime is about what a recovery and its checks take.
 const settleTime = 12 * time.Second
 
-// tell returns the steps of a life. With fromRelease, the life may begin with the last release.
+// tell returns the steps of a life. With fromRelease, the life may begin with a release: the last one for an odd seed, and else 0.6.0.
 func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []string {
 	s := &story{random: rand.New(rand.NewPCG(seed, 0)), disks: map[string][]string{}, lastDisk: map[string]int{}}
 	// A life that has everything hides some faults: each kind then happens too rarely, and another kind may repair its damage.
 	s.faults = s.some([]string{"kill", "powercut", "pause", "cut", "fill", "freeze", "fail", "late", "flip volumes", "flip metadata", "rollback", "clock"})
-	s.begin(layout, fromRelease && s.chance(3))
+	s.isOld = fromRelease && s.chance(3)
+	s.hasOldFormat = s.isOld && seed%2 == 0
+	s.begin(layout)
 	for s.length < length-3*settleTime {
 		episodes := []func() bool{s.restartWithFaults, s.restartWithFaults, s.faultsWhileRunning, s.faultsWhileRunning, s.operate, s.operate, s.breakSector, s.wrongClock}
 		if s.hasMirror {
@@ -110,15 +113,20 @@ func (s *story) settle() {
 	s.say("settle")
 	s.awaitFullMargin()
 	s.length += settleTime
-	if now := s.writesStripes(); now != s.wroteStripes {
-		s.wroteStripes = now
-		s.say(map[bool]string{true: "stripes", false: "unstriped"}[now])
+	if s.writesStripes() != s.wroteStripes {
+		s.checkStripes()
 	}
+}
+
+// checkStripes requires that large objects get stripes, or that they get none.
+func (s *story) checkStripes() {
+	s.wroteStripes = s.writesStripes()
+	s.say(map[bool]string{true: "stripes", false: "unstriped"}[s.wroteStripes])
 }
 
 func (s *story) hasErasure() bool { return s.isCoding || s.losses > 0 && !s.isErasureOff }
 
-func (s *story) writesStripes() bool { return s.hasErasure() && !s.areStripesOff && !s.isOld }
+func (s *story) writesStripes() bool { return s.hasErasure() && !s.areStripesOff && !s.hasOldFormat }
 
 // logs returns the kinds of log that can get a bad sector.
 func (s *story) logs() []string {
@@ -150,8 +158,10 @@ func (s *story) allDisks() (all []string) {
 	return all
 }
 
-func (s *story) begin(layout string, fromRelease bool) {
-	if s.isOld = fromRelease; fromRelease {
+func (s *story) begin(layout string) {
+	if s.hasOldFormat {
+		s.say("install 0.6.0")
+	} else if s.isOld {
 		s.say("install release")
 	}
 	shape := layout

@@ -3,7 +3,9 @@
 package testcluster_test
 
 import (
+	"errors"
 	"net/http"
+	"strings"
 	"testing"
 
 	"weed/internal/test/pgtest"
@@ -13,6 +15,10 @@ import (
 // release030 is the last release that knows only the first format of the metadata.
 const release030 = "0.3.0"
 
+func TestUpgradeFromRelease060(t *testing.T) { upgradeFrom(t, "0.6.0", 2) }
+
+func TestRelease060RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.6.0") }
+
 func TestUpgradeFromRelease050(t *testing.T) { upgradeFrom(t, "0.5.0", 2) }
 
 func TestRelease050RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.5.0") }
@@ -20,6 +26,65 @@ func TestRelease050RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.5.0")
 func TestUpgradeFromRelease040(t *testing.T) { upgradeFrom(t, "0.4.0", 1) }
 
 func TestRelease040RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.4.0") }
+
+// upgradeFrom follows docs/reference/upgrade.md with three machines under load, until the release is locked out.
+// The release creates its stores with the given format.
+func upgradeFrom(t *testing.T, release string, format uint32) {
+	t.Parallel()
+	r := startRolling(t, released(t, release))
+	c, first, last := r.c, r.c.all[0], r.c.all[2]
+	saved, backup := r.versions(), c.backUp(first)
+	r.mix(func() { c.wantFormat(first, format) })
+	c.wantRefusedUpgrade(first, "runs an older release")
+	r.restart(last, nil)
+	c.wantFormat(last, format)
+	c.awaitShell(first, "store.upgrade -yes", "has format 4")
+	r.awaitProgress()
+	r.finish()
+	wantVersions(t, last.s3, r.acked)
+	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
+	wantNewFields(t, last.s3)
+	last.Term()
+	last.at.Wrap = r.old
+	c.join(last)
+	c.refused(last, "its format is 7")
+
+	twin, restored := c.restoreAlone(backup)
+	wantVersions(t, restored.s3, saved)
+	twin.wantFormat(restored, format)
+}
+
+// refusesANewStore starts a release on a store that this tree has created. The attempt must do no harm.
+func refusesANewStore(t *testing.T, release string) {
+	t.Parallel()
+	old, c := released(t, release), freeMachines(t, 1)
+	m, flags := c.all[0], []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
+	c.alone(m, flags...)
+	publish(t, m.s3)
+	c.putObjects(m.s3, "/photos")
+	m.Term()
+	m.at.Wrap = old
+	c.alone(m, flags...)
+	c.refused(m, "its format is 7")
+	m.at.Wrap = nil
+	c.alone(m, flags...)
+	c.wantObjects(m.s3, "/photos")
+	wantAnswer(t, s3Do(m.s3, http.MethodGet, "/blog?website", ""), http.StatusOK, "")
+}
+
+func (c *machines) wantRefusedUpgrade(m *machine, why string) {
+	c.t.Helper()
+	testcluster.WaitFor(c.t, "store.upgrade is refused", func() error {
+		printed, code := c.shell(m, "store.upgrade -yes")
+		if code == 0 {
+			c.t.Fatalf("store.upgrade has worked beside an older release: %s", printed)
+		}
+		if !strings.Contains(printed, why) {
+			return errors.New(printed)
+		}
+		return nil
+	})
+}
 
 // TestRelease030OpensWhatWasRestoredIntoANewStore goes back after a restore of its own backup.
 func TestRelease030OpensWhatWasRestoredIntoANewStore(t *testing.T) {

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -139,20 +140,6 @@ func (c *machines) storeShards(m *machine) ackedVersion {
 	return v
 }
 
-func (c *machines) wantRefusedUpgrade(m *machine, why string) {
-	c.t.Helper()
-	testcluster.WaitFor(c.t, "store.upgrade is refused", func() error {
-		printed, code := c.shell(m, "store.upgrade -yes")
-		if code == 0 {
-			c.t.Fatalf("store.upgrade has worked beside an older release: %s", printed)
-		}
-		if !strings.Contains(printed, why) {
-			return errors.New(printed)
-		}
-		return nil
-	})
-}
-
 func (m *machine) awaitLog(t *testing.T, text string) {
 	t.Helper()
 	testcluster.WaitFor(t, "the log says "+text, func() error {
@@ -218,50 +205,53 @@ func (r *rollingUpgrade) mix(after func()) {
 	}
 }
 
-func TestUpgradeFromLastRelease(t *testing.T) { upgradeFrom(t, releases.Last, 2) }
-
-// upgradeFrom follows docs/reference/upgrade.md with three machines under load, until the release is locked out.
-// The release creates its stores with the given format.
-func upgradeFrom(t *testing.T, release string, format uint32) {
+// TestUpgradeFromLastRelease upgrades three machines under load, and takes one back. Each release reads the stripes that the other has written.
+func TestUpgradeFromLastRelease(t *testing.T) {
 	t.Parallel()
-	r := startRolling(t, released(t, release))
+	const format = 4
+	r := startRolling(t, released(t, releases.Last))
 	c, first, last := r.c, r.c.all[0], r.c.all[2]
-	saved, backup := r.versions(), c.backUp(first)
-	r.mix(func() { c.wantFormat(first, format) })
-	c.wantRefusedUpgrade(first, "runs an older release")
+	c.awaitShell(first, "fs.configure -prefix=/buckets"+objectBucket+"/ -collection=large; erasure.set -collection=large auto", "")
+	through := func(m *machine) *stripedStore { return &stripedStore{diskMachines: diskMachines{c}, m: m} }
+	through(first).await(http.MethodPut, "", "")
+	var stripes []ackedVersion
+	check := func() {
+		for _, m := range []*machine{first, last} {
+			c.wantFormat(m, format)
+			key := fmt.Sprint("striped", len(stripes))
+			through(m).putStriped(key)
+			stripes = append(stripes, ackedVersion{target: objectBucket + "/" + key, content: noiseFor(key, stripeBytes)})
+		}
+		wantVersions(t, first.s3, stripes)
+		wantVersions(t, last.s3, stripes)
+	}
+	check()
+	saved, backup := slices.Concat(r.versions(), stripes), c.backUp(first)
+	r.mix(check)
 	r.restart(last, nil)
-	c.wantFormat(last, format)
-	c.awaitShell(first, "store.upgrade -yes", "has format 4")
-	r.awaitProgress()
+	c.awaitShell(first, "store.upgrade -yes", fmt.Sprint("has format ", format))
+	check()
+	r.restart(last, r.old)
 	r.finish()
-	wantVersions(t, last.s3, r.acked)
+	wantVersions(t, last.s3, slices.Concat(r.acked, stripes))
 	wantAnswer(t, s3Do(first.s3, http.MethodPut, "/vault/raised", "1", withNewFields...), http.StatusOK, "")
 	wantNewFields(t, last.s3)
-	last.Term()
-	last.at.Wrap = r.old
-	c.join(last)
-	c.refused(last, "its format is 7")
 
 	twin, restored := c.restoreAlone(backup)
 	wantVersions(t, restored.s3, saved)
 	twin.wantFormat(restored, format)
 }
 
-func TestLastReleaseRefusesANewStore(t *testing.T) { refusesANewStore(t, releases.Last) }
-
-// refusesANewStore starts a release on a store that this tree has created. The attempt must do no harm.
-func refusesANewStore(t *testing.T, release string) {
+// TestLastReleaseOpensANewStore goes back from a store that this tree has created.
+func TestLastReleaseOpensANewStore(t *testing.T) {
 	t.Parallel()
-	old, c := released(t, release), freeMachines(t, 1)
+	old, c := released(t, releases.Last), freeMachines(t, 1)
 	m, flags := c.all[0], []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
 	c.alone(m, flags...)
 	publish(t, m.s3)
 	c.putObjects(m.s3, "/photos")
 	m.Term()
 	m.at.Wrap = old
-	c.alone(m, flags...)
-	c.refused(m, "its format is 7")
-	m.at.Wrap = nil
 	c.alone(m, flags...)
 	c.wantObjects(m.s3, "/photos")
 	wantAnswer(t, s3Do(m.s3, http.MethodGet, "/blog?website", ""), http.StatusOK, "")
