@@ -77,11 +77,11 @@ func (s *frozenStore) await(user, method, target, body string) (a testcluster.An
 }
 
 // restoreIntoRunning starts a new store, and restores the archive's backup into it.
-func (s *frozenStore) restoreIntoRunning(c *machines) {
+func (s *frozenStore) restoreIntoRunning(c *machines, flags ...string) {
 	s.Helper()
 	m := c.all[0]
 	m.dir = filepath.Join(s.dir, "restored")
-	c.alone(m, "-secretFile="+c.secret)
+	c.alone(m, append(flags, "-secretFile="+c.secret)...)
 	c.wantFormat(m, 4)
 	if run := testcluster.Start(s.T, "restore", "-from="+filepath.Join(s.dir, "backup"), "-master="+m.at.Addr, "-secretFile="+c.secret); run.Wait() != 0 {
 		s.Fatal(run.Log())
