@@ -2,25 +2,21 @@ package replication
 
 import (
 	"flag"
-	"os"
+	"io"
 	"runtime"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
 
+	"weed/internal/test/seeded"
 	"weed/internal/test/thin"
 )
 
-var (
-	simSeeds   = flag.Int("sim.seeds", thin.Of(400), "number of seeds that the simulator runs")
-	simFirst   = flag.Uint64("sim.first", 1, "the first of them")
-	simSeed    = flag.Uint64("sim.seed", 0, "the one seed that it runs, with a trace")
-	simVerbose = flag.Bool("sim.v", false, "print the trace of the seed that fails")
-)
+var simVerbose = flag.Bool("sim.v", false, "print the trace of each history of TestSim")
 
 // simAll runs seeds from first on, on all processors, until one fails; it returns the lowest of those that failed.
-func simAll(first uint64, n int, planted bugs) (seed uint64, failure string, ran int, stats simStats) {
+func simAll(first uint64, n int, planted bugs) (seed uint64, failure string, ran int) {
 	var next, failed atomic.Uint64
 	next.Store(first)
 	failed.Store(first + uint64(n))
@@ -33,10 +29,9 @@ func simAll(first uint64, n int, planted bugs) (seed uint64, failure string, ran
 				if k >= failed.Load() {
 					return
 				}
-				text, one := simRun(k, planted, nil)
+				text, _ := simRun(k, planted, nil)
 				mu.Lock()
 				ran++
-				stats.add(&one)
 				if text != "" && k < failed.Load() {
 					seed, failure = k, text
 					failed.Store(k)
@@ -46,7 +41,7 @@ func simAll(first uint64, n int, planted bugs) (seed uint64, failure string, ran
 		})
 	}
 	wait.Wait()
-	return seed, failure, ran, stats
+	return seed, failure, ran
 }
 
 func (t *simStats) add(o *simStats) {
@@ -67,22 +62,23 @@ func (t *simStats) add(o *simStats) {
 }
 
 func TestSim(t *testing.T) {
-	if *simSeed != 0 {
-		if failure, stats := simRun(*simSeed, bugs{}, os.Stdout); failure != "" {
-			t.Fatalf("seed %d: %s", *simSeed, failure)
-		} else {
-			t.Logf("%+v", stats)
-		}
-		return
-	}
-	seed, failure, ran, stats := simAll(*simFirst, *simSeeds, bugs{})
-	t.Logf("%d seeds: %+v", ran, stats)
-	if failure != "" {
+	var mu sync.Mutex
+	var stats simStats
+	// In history 488, a primary that had missed an epoch refused a put that was committed.
+	seeded.Histories{Count: thin.Of(400), Kept: []uint64{488}, Workers: runtime.GOMAXPROCS(0)}.Run(t, func(t *testing.T, seed uint64) {
+		var trace io.Writer
 		if *simVerbose {
-			simRun(seed, bugs{}, os.Stdout)
+			trace = t.Output()
 		}
-		t.Fatalf("%s\nonce more with a trace: go test ./replication -run 'Sim$' -sim.seed=%d", failure, seed)
-	}
+		failure, one := simRun(seed, bugs{}, trace)
+		if failure != "" {
+			t.Errorf("%s\nthe flag -sim.v prints the trace", failure)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		stats.add(&one)
+	})
+	t.Logf("%+v", stats)
 }
 
 // TestSimFindsPlantedBugs makes mistakes on purpose, each of which the simulator has to find. That it finds one of
@@ -106,7 +102,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		"masters that are asked without end":  {noPause: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			seed, failure, ran, _ := simAll(1, 1000, planted)
+			seed, failure, ran := simAll(1, 1000, planted)
 			if failure == "" {
 				t.Fatalf("not found in %d seeds", ran)
 			}

@@ -2,7 +2,6 @@ package sites
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,13 +10,9 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
+	"weed/internal/test/seeded"
 	"weed/internal/test/thin"
 	"weed/internal/wire"
-)
-
-var (
-	simSeeds = flag.Int("sim.seeds", thin.Of(30), "how many schedules TestSim runs")
-	simSeed  = flag.Int("sim.seed", -1, "run only this schedule")
 )
 
 // What a schedule has beyond lost, late and repeated calls, crashes and orderly promotions.
@@ -291,8 +286,8 @@ func (s *sim) judge() {
 	}
 }
 
-func simulate(t *testing.T, seed int, bug func(store.Buckets, *store.Change)) error {
-	s := &sim{Rand: rand.New(rand.NewPCG(uint64(seed), 47)), t: t, kind: seed % 3, snapshots: map[*node]store.Store{}, written: map[int64]*node{}, deleted: map[int64]bool{}}
+func simulate(t *testing.T, seed uint64, bug func(store.Buckets, *store.Change)) error {
+	s := &sim{Rand: rand.New(rand.NewPCG(seed, 47)), t: t, kind: int(seed % 3), snapshots: map[*node]store.Store{}, written: map[int64]*node{}, deleted: map[int64]bool{}}
 	a, b := newPair(t, objects.Bucket{Versioning: []objects.Versioning{objects.Unversioned, objects.Enabled}[s.IntN(2)]})
 	s.nodes, s.held = [2]*node{a, b}, map[*node]map[int64]bool{a: {}, b: {}}
 	for range s.IntN(6) {
@@ -310,16 +305,11 @@ func simulate(t *testing.T, seed int, bug func(store.Buckets, *store.Change)) er
 }
 
 func TestSim(t *testing.T) {
-	for seed := range *simSeeds {
-		if *simSeed >= 0 {
-			seed = *simSeed
-		}
+	seeded.Histories{Count: thin.Of(30), Kept: []uint64{0}}.Run(t, func(t *testing.T, seed uint64) {
 		if err := simulate(t, seed, nil); err != nil {
-			t.Fatalf("-sim.seed=%d: %v", seed, err)
-		} else if *simSeed >= 0 {
-			return
+			t.Fatal(err)
 		}
-	}
+	})
 }
 
 func without(drop func(e *store.Edit, c *store.Change) bool) func(store.Buckets, *store.Change) {
@@ -352,7 +342,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 		"the lanes fence nobody out":         current(func(e *store.Edit) bool { return e.Set == store.Notes }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range 400 {
+			for seed := range uint64(400) {
 				if simulate(t, seed, bug) != nil {
 					t.Log("found by seed", seed)
 					return

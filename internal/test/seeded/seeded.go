@@ -1,5 +1,5 @@
 // Package seeded gives tests their random input. The seed is fixed, so that the verdict on a commit can be repeated.
-// The variable WEEDTEST_SEED gives another seed, and "make test SEED=new" draws one.
+// The variable WEEDTEST_SEED gives another seed, and "make test SEED=new" draws one. Simulators run many seeds: see Histories.
 package seeded
 
 import (

@@ -3,7 +3,6 @@ package voltest
 import (
 	"cmp"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strings"
@@ -15,28 +14,20 @@ import (
 	"weed/replication"
 )
 
-var (
-	seeds = flag.Int("model.seeds", thin.Of(2), "histories of TestModel for each number of copies")
-	first = flag.Uint64("model.first", 0, "the seed of the first of them; 0 takes the seed of the run")
-)
-
 // TestModel makes random requests, compactions, restarts and crashes, and compares each answer with what it must be.
 func TestModel(t *testing.T) {
 	t.Parallel()
-	seed := cmp.Or(*first, seeded.Seed())
 	for copies := 1; copies <= 3; copies++ {
 		t.Run(fmt.Sprint(copies), func(t *testing.T) {
 			c := newCrew(t, hands, copies)
-			for i := range *seeds {
-				c.do(func(addrs []string) error {
-					h := history{rng: rand.New(rand.NewPCG(seed+uint64(i), 0)), keys: map[uint64]string{}}
-					if err := h.run(addrs, copies); err != nil {
-						return fmt.Errorf("-model.first=%d: %w", seed+uint64(i), err)
-					}
-					return nil
-				})
-			}
-			c.group.Wait()
+			seeded.Histories{Count: thin.Of(2), Workers: hands, Parts: 3}.Run(t, func(t *testing.T, seed uint64) {
+				addrs := <-c.addrs
+				defer func() { c.addrs <- addrs }()
+				h := history{rng: rand.New(rand.NewPCG(seed, 0)), keys: map[uint64]string{}}
+				if err := h.run(addrs, copies); err != nil {
+					t.Error(err)
+				}
+			})
 		})
 	}
 }

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,12 +9,11 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 	"weed/internal/test/thin"
 	"weed/internal/wire"
 	"weed/master/state"
 )
-
-var setSeeds = flag.Int("sets.seeds", 60, "how many histories TestSetSimulator runs")
 
 // A setBug breaks the invariant of docs/design/stripes.md with its number.
 type setBug string
@@ -269,17 +267,18 @@ func (w *setSim) run() error {
 
 func TestSetSimulator(t *testing.T) {
 	seen := map[string]int{}
-	for seed := range uint64(thin.Of(*setSeeds)) {
+	// History 137 once failed while a set dissolved.
+	ranDefault := seeded.Histories{Count: thin.Of(60), Kept: []uint64{0, 137}}.Run(t, func(t *testing.T, seed uint64) {
 		if err := newSetSim(seed, "", seen).run(); err != nil {
-			t.Errorf("seed %d: %v", seed, err)
+			t.Error(err)
 		}
-	}
+	})
 	wanted := []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records"}
-	if thin.Of(*setSeeds) == *setSeeds { // these are rarer
+	if thin.Stride == 1 { // these are rarer
 		wanted = append(wanted, "reopen", "dissolved set")
 	}
 	for _, what := range wanted {
-		if seen[what] == 0 {
+		if ranDefault && seen[what] == 0 {
 			t.Errorf("no history has a %s", what)
 		}
 	}

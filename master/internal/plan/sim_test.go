@@ -3,7 +3,6 @@ package plan
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,12 +12,11 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
+	"weed/internal/test/seeded"
 	"weed/internal/test/thin"
 	"weed/internal/wire"
 	"weed/master/state"
 )
-
-var simSeeds = flag.Int("erasure.seeds", 150, "how many histories TestSimulator runs")
 
 // leader is what the leading master believes. Reports and lists are as old as each server's last heartbeat.
 type leader struct {
@@ -479,15 +477,15 @@ func (s *sim) checkRest() error {
 func TestSimulator(t *testing.T) {
 	thin.Omit(t)
 	seen := map[string]int{}
-	for seed := range uint64(*simSeeds) {
+	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{0}}.Run(t, func(t *testing.T, seed uint64) {
 		s := newSim(seed, decideCode, seen)
 		if err := s.run(); err != nil {
-			t.Fatalf("seed %d: %v\n%s\n%s", seed, err, strings.Join(s.trace[max(0, len(s.trace)-25):], "\n"), &s.world)
+			t.Fatalf("%v\n%s\n%s", err, strings.Join(s.trace[max(0, len(s.trace)-25):], "\n"), &s.world)
 		}
-	}
+	})
 	for _, doing := range strings.Fields("sealing compacting planning building checking recording replacing telling rebuilding moving deleting vacuuming " +
 		"completing turning retiring returning giving") {
-		if seen[doing] == 0 {
+		if ranDefault && seen[doing] == 0 {
 			t.Errorf("no history has a step that begins with %q", doing)
 		}
 	}
