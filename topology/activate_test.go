@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // Two active volumes serve three servers. When the one that has copies of both is to be avoided, a third takes its turns, too.
@@ -40,5 +41,24 @@ func TestActivate(t *testing.T) {
 	f.check()
 	if got := f.picks(9, key, Preference{}); !slices.Equal(got, []blob.VolumeID{1, 2, 3}) {
 		t.Fatal("active then:", got)
+	}
+}
+
+// Server a needs a new active volume. That volume doubles the writes of b or of c.
+func TestSuccessorAvoidsTheFullestDisk(t *testing.T) {
+	for spareOfB, want := range map[uint64]blob.VolumeID{100: 4, 500: 3} {
+		f := newFixture(t)
+		a, b, c := newServer("a:1", "dc1", "r1", 9), newServer("b:1", "dc1", "r1", 9), newServer("c:1", "dc1", "r1", 9)
+		b.hb.Disks, c.hb.Disks = []wire.Disk{{TotalBytes: 1000, SpareBytes: spareOfB}}, []wire.Disk{{TotalBytes: 1000, SpareBytes: 900}}
+		for id, holders := range [][]*server{{a, b}, {b, c}, {a, b}, {a, c}} {
+			for _, s := range holders {
+				s.vols[uint32(id+1)] = info(uint32(id+1), "", "001")
+				f.beat(s.full())
+			}
+		}
+		f.beat(a.delta([]uint32{1}))
+		if got := f.picks(9, layoutKey("", "001"), Preference{}); !slices.Equal(got, []blob.VolumeID{2, want}) {
+			t.Errorf("b has %d spare bytes, and the volumes %v are active", spareOfB, got)
+		}
 	}
 }

@@ -1,7 +1,9 @@
 package topology
 
 import (
+	"cmp"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 
@@ -161,7 +163,7 @@ func (l *layout) leave(v *volume, render func(*Target) []byte) {
 }
 
 // successor chooses the volume of a directory to become active: the one that serves the most directories
-// that have none, so that few are active, then the oldest.
+// that have none, so that few are active, then the one that avoids the fullest disk, then the oldest.
 func (l *layout) successor(s *slot) *volume {
 	var best *volume
 	bestServed := 0
@@ -172,11 +174,26 @@ func (l *layout) successor(s *slot) *volume {
 				served++
 			}
 		}
-		if best == nil || served > bestServed || served == bestServed && v.id < best.id {
+		// A disk with two active volumes gets twice the writes. The fullest disk would so reach its reserve long before the others.
+		if best == nil || cmp.Or(cmp.Compare(served, bestServed), cmp.Compare(v.tightestSpare(), best.tightestSpare()), cmp.Compare(best.id, v.id)) > 0 {
 			best, bestServed = v, served
 		}
 	}
 	return best
+}
+
+// tightShare is the inverse of the spare part below which a disk is nearly full. That part holds at least two full volumes.
+const tightShare = 8
+
+// tightestSpare returns the least spare bytes among the nearly full disks that have a copy, or the largest number if there is no such disk.
+func (v *volume) tightestSpare() uint64 {
+	least := uint64(math.MaxUint64)
+	for _, r := range v.copies {
+		if disks := r.node.disks; int(r.disk) < len(disks) && disks[r.disk].SpareBytes < disks[r.disk].TotalBytes/tightShare {
+			least = min(least, disks[r.disk].SpareBytes)
+		}
+	}
+	return least
 }
 
 func (r *replica) slot() slotKey { return slotKey{r.node, r.disk} }
