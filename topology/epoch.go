@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"maps"
 	"slices"
 
 	"weed/internal/blob"
@@ -118,8 +119,8 @@ func (t *Tree) Drain(server string, draining bool) {
 		return
 	}
 	n.draining = draining
-	for _, r := range n.volumes {
-		t.settleState(r.volume)
+	for _, id := range slices.Sorted(maps.Keys(n.volumes)) { // the order decides which volumes become active
+		t.settleState(n.volumes[id].volume)
 	}
 	t.recount(n)
 }

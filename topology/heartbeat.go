@@ -151,6 +151,7 @@ func (t *Tree) takeVolumes(now time.Time, n *node, hb *wire.Heartbeat, out *Outc
 
 // dropUnnamed forgets the copies that the full heartbeat just taken in did not name.
 func (t *Tree) dropUnnamed(now time.Time, n *node) {
+	var unnamed []blob.VolumeID
 	for id, r := range n.volumes {
 		if r.round == n.round {
 			continue
@@ -158,7 +159,11 @@ func (t *Tree) dropUnnamed(now time.Time, n *node) {
 		if since, ok := n.settled[id]; ok && now.Sub(since) < expiryPulses*t.cfg.Pulse {
 			continue
 		}
-		t.dropReplica(r)
+		unnamed = append(unnamed, id)
+	}
+	slices.Sort(unnamed) // the order decides which volumes become active instead
+	for _, id := range unnamed {
+		t.dropReplica(n.volumes[id])
 	}
 	for _, c := range n.columns {
 		if c.round != n.round {

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"maps"
 	"math"
 	"slices"
 	"time"
@@ -160,8 +161,8 @@ func (t *Tree) detach(n *node) {
 	for id := range n.strays {
 		t.dropStray(n, id)
 	}
-	for _, r := range n.volumes {
-		t.dropReplica(r)
+	for _, id := range slices.Sorted(maps.Keys(n.volumes)) { // the order decides which volumes become active instead
+		t.dropReplica(n.volumes[id])
 	}
 	for _, c := range n.columns {
 		t.dropColumn(c)

@@ -132,7 +132,11 @@ func (inv *inventory) replace(server state.ServerID, l *list, got *wire.Shards, 
 		}
 		delete(added, s)
 	}
-	for s := range added {
+	for _, s := range got.Shards {
+		if !added[s] {
+			continue
+		}
+		delete(added, s)
 		id := blob.VolumeID(s.ID)
 		inv.byVolume[id], changed = append(slices.Clip(inv.byVolume[id]), plan.Shard{On: server, Shard: s}), append(changed, id)
 	}

@@ -3,6 +3,7 @@ package term
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -110,11 +111,7 @@ func (r *Records) Follow(seen *state.View, then func()) {
 func (r *Records) Pending() []blob.VolumeID {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	ids := make([]blob.VolumeID, 0, len(r.unsettled))
-	for id := range maps.Keys(r.unsettled) {
-		ids = append(ids, id)
-	}
-	return ids
+	return slices.Sorted(maps.Keys(r.unsettled))
 }
 
 // SetState moves a volume to another state, provided that its record still has v's epoch and state.

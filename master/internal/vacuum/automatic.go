@@ -63,12 +63,14 @@ func (a *automatic) round() {
 		}
 	}
 	a.runner.Freeing.NoteVacuums(choice)
-	for here, queue := range a.queue(plain, urgent, func(at *compaction.Volume) error {
+	queues := a.queue(plain, urgent, func(at *compaction.Volume) error {
 		if choice.Due(at.ID, at.Primary, at.Share(), t.Cfg.GarbageThreshold) || at.Short && at.Share() >= t.Cfg.GarbageThreshold {
 			return nil
 		}
 		return redundancy.ErrLater
-	}, a.refuse) {
+	}, a.refuse)
+	for _, here := range slices.SortedFunc(maps.Keys(queues), disk.compare) {
+		queue := queues[here]
 		if slices.ContainsFunc(queue, func(at compaction.Volume) bool { return urgent[at.ID] }) {
 			sortBySize(queue)
 		}

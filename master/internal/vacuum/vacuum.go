@@ -38,6 +38,10 @@ type disk struct {
 	number int
 }
 
+func (d disk) compare(other disk) int {
+	return cmp.Or(cmp.Compare(d.server, other.server), cmp.Compare(d.number, other.number))
+}
+
 // queue returns the vacuums of each disk, in the order of all. These volumes get one:
 //   - volumes that are due
 //   - urgent volumes
