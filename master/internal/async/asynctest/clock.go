@@ -142,12 +142,17 @@ func (c *Clock) Silence(address string) (end func()) {
 	return func() { c.silent.Delete(address) }
 }
 
-// settle returns when all goroutines wait for a later time, or for a signal that nobody has sent. It needs c.mu.
-func (c *Clock) settle() {
-	defer time.AfterFunc(HangTimeout, func() {
+// watchRound ends the process unless the timer is stopped in time.
+func watchRound() *time.Timer {
+	return time.AfterFunc(HangTimeout, func() {
 		debug.SetTraceback("all")
 		panic("a round does not end: a goroutine is blocked outside the clock, or controllers trigger each other forever")
-	}).Stop()
+	})
+}
+
+// settle returns when all goroutines wait for a later time, or for a signal that nobody has sent. It needs c.mu.
+func (c *Clock) settle() {
+	defer watchRound().Stop()
 	// A waiter may have got its signal, and not have run yet. So all waiters check, until a whole pass has changed nothing.
 	for seen := -1; seen != c.events; {
 		seen = c.events
