@@ -235,7 +235,7 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	m.node.Orders = orders
+	m.node.Orders, m.node.Probes = orders, m.node.Client
 	defer func() { err = errors.Join(err, orders.Close()) }()
 
 	m.node.Store, err = raftstore.Open(raftstore.Config{

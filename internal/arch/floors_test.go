@@ -221,7 +221,7 @@ func s3Handlers(name string, uses ...string) floor {
 // controller is masterPart for a package that works within a term.
 func controller(name string, uses ...string) floor {
 	f := masterPart(name, append(uses, "async", "node", "plan", "term")...)
-	f.tests = []string{"master/internal/term/termtest"}
+	f.tests = []string{"master/internal/term/termtest", "master/internal/async/asynctest"}
 	return f
 }
 

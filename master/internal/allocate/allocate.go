@@ -25,12 +25,13 @@ type Controller struct {
 	detours   async.Flights[growthKey] // growths that avoid suspect servers; Growths wait for those servers instead
 	failed    failedGrowths
 	recent    recentGrowths
-	welcoming sync.Mutex // held while a late disk gets a volume
+	welcoming chan struct{} // has a token unless a late disk is getting a volume. That takes time, so others wait through the clock
 }
 
 // New returns the controller of a term.
 func New(t *term.Term, keys *keylease.Lease, recovery *recovery.Controller, cleanup *cleanup.Controller) *Controller {
-	al := &Controller{term: t, keys: keys, recovery: recovery, cleanup: cleanup}
+	al := &Controller{term: t, keys: keys, recovery: recovery, cleanup: cleanup, welcoming: make(chan struct{}, 1)}
+	async.Kick(al.welcoming)
 	al.Growths.Jobs, al.detours.Jobs = &t.Jobs, &t.Jobs
 	return al
 }

@@ -67,9 +67,9 @@ func (al *Controller) Welcome(at *topology.Location) {
 	here := topology.Preference{DataNode: at.URL}
 	for key, growth := range al.recent.all(al.term.Now()) {
 		al.term.Jobs.Start(func() {
-			al.term.Clock.Wait(context.Background(), async.Never, growth.done) // it ends with the term at the latest
-			al.welcoming.Lock()                                                // a new volume has copies on other late disks, too
-			defer al.welcoming.Unlock()
+			al.term.Clock.Wait(context.Background(), async.Never, growth.done)  // it ends with the term at the latest
+			al.term.Clock.Wait(context.Background(), async.Never, al.welcoming) // a new volume has copies on other late disks, too
+			defer async.Kick(al.welcoming)
 			if al.lacks(at, key) {
 				// A failure is no loss: the layout has writable volumes, and its next growth prefers the emptiest disks.
 				_, _ = al.Grow(key, here, 1)

@@ -111,7 +111,7 @@ func (al *Controller) call(at *topology.Location, identity string) error {
 	ctx, cancel := al.term.Clock.WithTimeout(al.term.Ctx, at.URL, reachTimeout)
 	defer cancel()
 	var who wire.ServerIdentity
-	err := al.term.Client.GetJSON(ctx, at.URL, wire.PathIdentity, &who)
+	err := al.term.Probes.GetJSON(ctx, at.URL, wire.PathIdentity, &who)
 	if refused, ok := errors.AsType[*client.StatusError](err); ok && refused.Status == http.StatusNotFound {
 		return nil // the first release lacks the route
 	}

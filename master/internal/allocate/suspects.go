@@ -69,7 +69,7 @@ func (al *Controller) Listen(members []*topology.Location) {
 func (al *Controller) answers(at *topology.Location) bool {
 	ctx, cancel := al.term.Clock.WithTimeout(al.term.Ctx, at.URL, probeTimeout)
 	defer cancel()
-	err := al.term.Client.GetJSON(ctx, at.URL, wire.PathIdentity, nil)
+	err := al.term.Probes.GetJSON(ctx, at.URL, wire.PathIdentity, nil)
 	var status *client.StatusError
 	return err == nil || errors.As(err, &status)
 }

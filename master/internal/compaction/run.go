@@ -96,7 +96,7 @@ func vacuumVolume(t *term.Term, at Volume) error {
 	switch {
 	case at.Lags:
 		var first wire.VacuumStatus
-		if err := t.Client.GetJSON(t.Ctx, t.AddressOf(state.ServerID(at.Server)), fmt.Sprintf("%s?volumeId=%d", wire.PathVolumeVacuum, at.ID), &first); err != nil {
+		if err := t.Probes.GetJSON(t.Ctx, t.AddressOf(state.ServerID(at.Server)), fmt.Sprintf("%s?volumeId=%d", wire.PathVolumeVacuum, at.ID), &first); err != nil {
 			return err
 		}
 		done = first.Origin

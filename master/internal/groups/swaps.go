@@ -41,6 +41,9 @@ type Swap struct {
 	err     error
 }
 
+// Done returns a channel that is closed when the change has its outcome.
+func (s *Swap) Done() <-chan struct{} { return s.done }
+
 // add queues a change for the next entry.
 func (s *swaps) add(one *Swap) {
 	s.mu.Lock()
@@ -124,7 +127,7 @@ func (g *Controller) proposeSwaps(some []*Swap) {
 // ErrNoServer, or the error of a proposal.
 func (g *Controller) AwaitSwap(s *Swap) (*state.Volume, error) {
 	select {
-	case <-s.done:
+	case <-s.Done():
 	case <-g.term.Ctx.Done():
 		return nil, g.term.Ctx.Err()
 	}

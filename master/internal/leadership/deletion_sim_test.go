@@ -1,11 +1,13 @@
 package leadership
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
 	"testing"
 
+	"weed/internal/test/seeded"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/state"
@@ -57,7 +59,12 @@ func TestVacuumsWaitWhileClientsWrite(t *testing.T) {
 
 func TestStoreThatDeletesAsMuchAsItWritesRefusesNothing(t *testing.T) {
 	t.Parallel()
-	s := startSimStore(t, 0, terabyte/2, func(c *node.Config) { c.Erasure = state.Policy{} }, equal(3, 8))
+	// In the kept histories, the fullest disk once got all writes. It was full before any volume was worth a vacuum.
+	seeded.Histories{Count: 1, Kept: []uint64{70, 140}}.Run(t, func(t *testing.T, seed uint64) { deleteAsMuchAsIsWritten(t, simRun{seed: seed}) })
+}
+
+func deleteAsMuchAsIsWritten(t *testing.T, r simRun) {
+	s := r.start(t, 0, terabyte/2, onlyCopies, equal(3, 8))
 	kept, paced := s.usable()*85/100, false
 	s.fillTo(kept)
 	for pulse := range 300 {
@@ -90,8 +97,10 @@ func TestDamagedGarbageOfACodedVolumeIsVacuumed(t *testing.T) {
 	s.rest()
 	s.mu.Lock()
 	d := s.disks[0]
-	for id, c := range d.copies {
-		if c.Code != 0 && c.DeletedByteCount > 0 {
+	ids := slices.Collect(maps.Keys(d.copies))
+	shuffle(s, ids, cmp.Compare)
+	for _, id := range ids {
+		if c := d.copies[id]; c.Code != 0 && c.DeletedByteCount > 0 {
 			d.needsVacuum = id
 		}
 	}

@@ -1,23 +1,22 @@
 package leadership
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/async"
 	"weed/master/internal/node"
 )
 
@@ -50,17 +49,17 @@ type simDisk struct {
 	// unnoticedUntil is when the leader has certainly noticed a silent loss.
 	unnoticedUntil time.Time
 
-	beating sync.Mutex // held during a heartbeat
-	beat    wire.Heartbeat
-	told    map[uint32]wire.VolumeInfo // nil before a full report
+	idle chan struct{} // has a token between heartbeats
+	beat wire.Heartbeat
+	told map[uint32]wire.VolumeInfo // nil before a full report
 }
 
 func (s *simStore) addDisk(machine string, total int64) *simDisk {
-	d := &simDisk{store: s, machine: machine, total: total}
-	server := httptest.NewServer(d)
-	s.t.Cleanup(server.Close)
-	d.name = strings.TrimPrefix(server.URL, "http://")
+	d := &simDisk{store: s, machine: machine, total: total, idle: make(chan struct{}, 1)}
+	async.Kick(d.idle)
 	s.mu.Lock()
+	// The order of the names breaks ties, so the seed chooses it. A name has no port, so that nothing can dial it.
+	d.name = fmt.Sprintf("%03d-disk%d", s.rng.IntN(1000), len(s.byName))
 	s.disks, s.byName[d.name] = append(s.disks, d), d
 	s.mu.Unlock()
 	d.insertEmpty()
@@ -78,19 +77,20 @@ func (d *simDisk) insertEmpty() {
 	}
 }
 
-// ServeHTTP answers the few questions that the masters don't send through their Commander.
-func (d *simDisk) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	d.store.mu.Lock()
-	defer d.store.mu.Unlock()
-	id, _ := strconv.Atoi(r.URL.Query().Get("volumeId"))
-	switch c := d.copies[uint32(id)]; {
-	case r.URL.Path == wire.PathIdentity:
-		_ = json.NewEncoder(w).Encode(wire.ServerIdentity{Name: d.name, SetsPlacement: true})
-	case r.URL.Path == wire.PathVolumeVacuum && c != nil:
-		_ = json.NewEncoder(w).Encode(wire.VacuumStatus{Origin: c.origin()})
-	default:
-		http.NotFound(w, r)
+// probe responds to a request of node.Node.Probes, and reports whether the request was one.
+func (d *simDisk) probe(path string, out any) bool {
+	if path == wire.PathIdentity {
+		if who, wanted := out.(*wire.ServerIdentity); wanted {
+			*who = wire.ServerIdentity{Name: d.name, SetsPlacement: true}
+		}
+		return true
 	}
+	id, _ := strconv.Atoi(strings.TrimPrefix(path, wire.PathVolumeVacuum+"?volumeId="))
+	c := d.copies[uint32(id)]
+	if c != nil {
+		*out.(*wire.VacuumStatus) = wire.VacuumStatus{Origin: c.origin()}
+	}
+	return c != nil
 }
 
 func (c *simCopy) origin() wire.Origin {
@@ -157,14 +157,17 @@ func (d *simDisk) compose() *wire.Heartbeat {
 			hb.Gone = append(hb.Gone, id)
 		}
 	}
+	shuffle(d.store, hb.Volumes, func(a, b wire.VolumeInfo) int { return cmp.Compare(a.ID, b.ID) })
+	shuffle(d.store, hb.Gone, cmp.Compare)
+	d.store.note(d.name, "heartbeat", &hb)
 	d.told = now
 	return &hb
 }
 
 // report sends heartbeats until the server has nothing more to learn.
 func (d *simDisk) report() {
-	d.beating.Lock()
-	defer d.beating.Unlock()
+	d.store.Clock.Wait(context.Background(), async.Never, d.idle)
+	defer async.Kick(d.idle)
 	for hb := d.compose(); hb != nil; hb = d.compose() {
 		var reply wire.HeartbeatReply
 		if d.store.leader.Registry.AnswerHeartbeat(hb, &reply) != nil {
@@ -210,6 +213,9 @@ func (s *simStore) GetJSON(ctx context.Context, host, path string, out any) erro
 
 // PostJSON implements node.Commander.
 func (s *simStore) PostJSON(_ context.Context, host, path string, in, out any) error {
+	if in != nil { // other goroutines may overtake a command. Not a question, because its sender may hold a mutex
+		s.Clock.Wait(context.Background(), s.Now(), nil)
+	}
 	changed, err := s.obey(host, path, in, out)
 	for _, d := range changed {
 		d.report()
@@ -221,6 +227,7 @@ func (s *simStore) PostJSON(_ context.Context, host, path string, in, out any) e
 func (s *simStore) obey(host, path string, in, out any) (changed []*simDisk, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.note(host, path, in)
 	d := s.byName[host]
 	if d == nil || !d.up {
 		return nil, syscall.ECONNREFUSED
@@ -256,6 +263,10 @@ func (s *simStore) obey(host, path string, in, out any) (changed []*simDisk, err
 	default:
 		if list, is := out.(*wire.Shards); is {
 			*list = wire.Shards{Hash: d.beat.Shards, Feeds: true, Shards: slices.Collect(maps.Values(d.shards))}
+			shuffle(s, list.Shards, func(a, b wire.Shard) int { return cmp.Or(cmp.Compare(a.Code, b.Code), cmp.Compare(a.Number, b.Number)) })
+			return nil, nil
+		}
+		if d.probe(path, out) {
 			return nil, nil
 		}
 		if !strings.HasPrefix(path, wire.PathVolumeReport) {
@@ -333,7 +344,9 @@ func (s *simStore) regroup(before, next wire.VolumeConfig) (changed []*simDisk) 
 	}
 	next.Epoch++
 	s.mu.Unlock()
-	v, err := s.leader.Groups.AwaitSwap(s.leader.Groups.Configure(&next))
+	swap := s.leader.Groups.Configure(&next)
+	s.Clock.Wait(s.Ctx, async.Never, swap.Done())
+	v, err := s.leader.Groups.AwaitSwap(swap)
 	s.mu.Lock()
 	if err != nil {
 		return nil

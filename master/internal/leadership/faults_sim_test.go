@@ -1,8 +1,6 @@
 package leadership
 
 import (
-	"flag"
-	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -15,8 +13,6 @@ import (
 	"weed/master/internal/node"
 	"weed/master/state"
 )
-
-var faultSeeds = flag.Int("sim.faults", 1, "how many histories TestFaultsDuringMoves runs for each kind of store")
 
 func (s *simStore) delayCommands() {
 	s.mu.Lock()
@@ -90,24 +86,36 @@ func (s *simStore) heal(v *state.Volume) {
 // a margin below the promise, and the drain must end.
 func TestFaultsDuringMoves(t *testing.T) {
 	t.Parallel()
-	three := [][]int64{equal(3, 8), equal(3, 8), equal(3, 8)}
-	racks := func(c *node.Config) { c.DefaultReplication = blob.Placement{Racks: 1} }
-	for name, start := range map[string]func(*testing.T) *simStore{
-		"copies":   func(t *testing.T) *simStore { return newStoreOfCopies(t, 80, equal(5, 8)) },
-		"disks":    func(t *testing.T) *simStore { return newSimStore(t, 2, 112, equal(7, 8)) },
-		"machines": func(t *testing.T) *simStore { thin.Omit(t); return newSimStore(t, 1, 144, three...) },
-		"racks": func(t *testing.T) *simStore {
-			thin.Omit(t)
-			return startSimStore(t, 0, sizeLimit(144, three), racks, three...)
-		},
-	} {
-		for i := range uint64(*faultSeeds) {
-			t.Run(fmt.Sprint(name, "-", seeded.Seed()+i), func(t *testing.T) { start(t).drainUnderFaults(rand.New(rand.NewPCG(seeded.Seed()+i, 0))) })
-		}
+	kinds := []string{"copies", "disks", "machines", "racks"}
+	for _, kind := range kinds {
+		t.Run(kind, func(t *testing.T) {
+			if kind == "machines" || kind == "racks" {
+				thin.Omit(t)
+			}
+			seeded.Histories{Count: 1, Parts: len(kinds)}.Run(t, func(t *testing.T, seed uint64) {
+				startForFaults(t, simRun{seed: seed}, kind).drainUnderFaults()
+			})
+		})
 	}
 }
 
-func (s *simStore) drainUnderFaults(rng *rand.Rand) {
+func startForFaults(t *testing.T, r simRun, kind string) *simStore {
+	losses, volumes, change, machines := 0, 144, func(*node.Config) {}, [][]int64{equal(3, 8), equal(3, 8), equal(3, 8)}
+	switch kind {
+	case "copies":
+		volumes, change, machines = 80, onlyCopies, [][]int64{equal(5, 8)}
+	case "disks":
+		losses, volumes, machines = 2, 112, [][]int64{equal(7, 8)}
+	case "machines":
+		losses = 1
+	case "racks":
+		change = func(c *node.Config) { c.DefaultReplication = blob.Placement{Racks: 1} }
+	}
+	return r.start(t, losses, sizeLimit(volumes, machines), change, machines...)
+}
+
+func (s *simStore) drainUnderFaults() {
+	rng := rand.New(rand.NewPCG(s.seed, 0))
 	s.fillTo(s.usable() / 4)
 	s.delayCommands()
 	leaving := s.disks[rng.IntN(len(s.disks))]

@@ -43,7 +43,7 @@ func (s *simStore) logs() (sizes []uint64) {
 // space is short: one volume at a time goes to the emptiest disk, gets its copies, and is encoded.
 func (s *simStore) restored() *simStore {
 	s.t.Helper()
-	twin := startSimStore(s.t, s.Losses(), s.limit, func(*node.Config) {}, s.hardware()...)
+	twin := s.start(s.t, s.Losses(), s.limit, func(*node.Config) {}, s.hardware()...)
 	// The masters create empty volumes meanwhile. The highest id comes first, so that theirs are above all restored ones, as after a real restore.
 	sizes, sent := s.logs(), 0
 	twin.run(func() {

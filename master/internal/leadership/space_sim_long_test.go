@@ -5,8 +5,8 @@ package leadership
 import (
 	"errors"
 	"flag"
-	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -16,8 +16,7 @@ import (
 )
 
 var (
-	simSeeds   = flag.Int("sim.seeds", 2, "how many random stores TestSpaceSim runs")
-	simDisks   = flag.Int("sim.disks", 7, "the most disks of such a store")
+	simDisks   = flag.Int("sim.disks", 7, "the most disks of a random store of TestSpaceSim")
 	simVolumes = flag.Int("sim.volumes", 100, "about how many full volumes its raw space holds; 20 TB hold 667 of the real size")
 )
 
@@ -98,16 +97,11 @@ func TestDrainNarrowsTheScheme(t *testing.T) {
 // TestSpaceSim lets random stores fill, lose, gain and give up disks, and restores them. What the masters accept must end, and what they promise must fit.
 func TestSpaceSim(t *testing.T) {
 	t.Parallel()
-	for i := range uint64(*simSeeds) {
-		seed := seeded.Seed() + i
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
-			liveRandomly(t, rand.New(rand.NewPCG(seed, 0)))
-		})
-	}
+	seeded.Histories{Count: 2, Workers: runtime.GOMAXPROCS(0)}.Run(t, liveRandomly)
 }
 
-func liveRandomly(t *testing.T, rng *rand.Rand) {
+func liveRandomly(t *testing.T, seed uint64) {
+	rng := rand.New(rand.NewPCG(seed, 0))
 	count, losses, sizes := 5+rng.IntN(*simDisks-4), 1+rng.IntN(2), []int64{2, 4, 8, 12, 16, 20}
 	if rng.IntN(2) == 0 {
 		sizes = []int64{sizes[rng.IntN(len(sizes))]}
@@ -117,7 +111,7 @@ func liveRandomly(t *testing.T, rng *rand.Rand) {
 		machines[i%len(machines)] = append(machines[i%len(machines)], sizes[rng.IntN(len(sizes))])
 	}
 	t.Logf("-survive=%d on %v", losses, machines)
-	s := newSimStore(t, losses, max(*simVolumes, 16*count), machines...)
+	s := simRun{seed: seed}.start(t, losses, sizeLimit(max(*simVolumes, 16*count), machines), func(*node.Config) {}, machines...)
 	s.fillTo(s.usable() * (70 + rng.Int64N(30)) / 100)
 	for range 4 {
 		switch d := s.disks[rng.IntN(len(s.disks))]; rng.IntN(7) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -12,8 +13,10 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/test/seeded"
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
+	"weed/master/internal/async/asynctest"
 	"weed/master/internal/node"
 	"weed/master/internal/plan"
 	"weed/master/internal/reconcile"
@@ -29,11 +32,13 @@ const terabyte = 1e12
 // A simStore is all controllers of a real leader, with simulated disks and clients. Its methods are what operators and clients do.
 type simStore struct {
 	*termtest.Fixture
+	simRun
 	t      *testing.T
 	leader *Leader
 	limit  int64 // of the size of a volume
 
 	mu        sync.Mutex
+	rng       *rand.Rand
 	disks     []*simDisk
 	byName    map[string]*simDisk
 	codeBytes map[uint64]uint64 // the sharded part of a log, by code
@@ -54,8 +59,10 @@ func newSimStore(t *testing.T, losses, volumes int, machines ...[]int64) *simSto
 
 // newStoreOfCopies starts a store with two copies that encodes nothing.
 func newStoreOfCopies(t *testing.T, volumes int, machines ...[]int64) *simStore {
-	return startSimStore(t, 0, sizeLimit(volumes, machines), func(c *node.Config) { c.Erasure = state.Policy{} }, machines...)
+	return startSimStore(t, 0, sizeLimit(volumes, machines), onlyCopies, machines...)
 }
+
+func onlyCopies(c *node.Config) { c.Erasure = state.Policy{} }
 
 func sizeLimit(volumes int, machines [][]int64) (limit int64) {
 	for _, size := range slices.Concat(machines...) {
@@ -66,9 +73,18 @@ func sizeLimit(volumes int, machines [][]int64) (limit int64) {
 
 // startSimStore is newSimStore with a given limit for the size of volumes, and with a change of the flags.
 func startSimStore(t *testing.T, losses int, limit int64, change func(*node.Config), machines ...[]int64) *simStore {
-	s := &simStore{t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}, arrived: map[uint32]int{}}
-	s.Fixture = termtest.NewWith(t, func(n *node.Node) {
-		n.Orders, n.Metrics = s, termtest.Counters()
+	return simRun{seed: seeded.Seed()}.start(t, losses, limit, change, machines...)
+}
+
+func (r simRun) start(t *testing.T, losses int, limit int64, change func(*node.Config), machines ...[]int64) *simStore {
+	s := &simStore{simRun: r, t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}, arrived: map[uint32]int{}}
+	s.rng = rand.New(rand.NewPCG(r.seed, 2))
+	clock, random := termtest.Clock(asynctest.NewSerial(r.seed)), rand.NewPCG(r.seed, 3).Uint64
+	if r.parallel {
+		clock, random = asynctest.NewClock(), seeded.Rand.Uint64
+	}
+	s.Fixture = termtest.NewWith(t, clock, func(n *node.Node) {
+		n.Orders, n.Probes, n.Random, n.Metrics = s, s, random, termtest.Counters()
 		n.Cfg.VolumeSizeLimitBytes, n.Cfg.GarbageThreshold, n.Cfg.ErasureAfter = uint64(s.limit), 0.3, 7*24*time.Hour
 		n.Cfg.DefaultReplication, n.Cfg.RepairDelay, n.Cfg.Pulse = blob.Placement{Servers: 1}, 20*time.Second, 5*time.Second
 		if n.Cfg.LateVacuums = true; losses == 0 {

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"path/filepath"
 	"time"
 
@@ -57,6 +58,7 @@ type Node struct {
 	Log     *slog.Logger
 	Clock   async.Clock
 	Now     func() time.Time // the clock by which servers expire: Clock.Now, unless the owner replaces it
+	Random  func() uint64    // for placement and the ids of codes: rand.Uint64, unless a simulator replaces it
 	Machine *state.Machine
 	Lineage *Lineage
 	Metrics Counters
@@ -69,6 +71,7 @@ type Node struct {
 	Store  *raftstore.Store
 	Client *client.Client
 	Orders Commander       // for commands to volume servers
+	Probes Commander       // asks volume servers for their identity and their last vacuum: Client, unless they are simulated
 	Calls  context.Context // of calls to other servers; ends when the master has drained
 
 	knowledge knowledge
@@ -76,7 +79,7 @@ type Node struct {
 
 // New returns a node with an empty state.
 func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
-	n := &Node{Cfg: cfg, Log: log, Clock: clock, Now: clock.Now, Machine: state.New(), Troubles: outage.NewSet(log)}
+	n := &Node{Cfg: cfg, Log: log, Clock: clock, Now: clock.Now, Random: rand.Uint64, Machine: state.New(), Troubles: outage.NewSet(log)}
 	n.Lineage, n.Backups.path = &Lineage{node: n}, filepath.Join(cfg.MetaDir, "backup.json")
 	n.Clocks = Clocks{Clock: trustedtime.New(), cfg: &n.Cfg, heard: map[string]heardClock{}}
 	return n

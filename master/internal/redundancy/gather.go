@@ -2,7 +2,6 @@ package redundancy
 
 import (
 	"iter"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -85,7 +84,7 @@ func (c *Controller) survey() *plan.Cluster {
 
 // gather returns the facts of a unit. It needs c.mu.
 func (c *Controller) gather(servers *plan.Cluster, id blob.VolumeID) *plan.Facts {
-	t, f := c.term, &plan.Facts{Cluster: servers, ID: id, NewCode: rand.Uint64() | 3}
+	t, f := c.term, &plan.Facts{Cluster: servers, ID: id, NewCode: c.term.Random() | 3}
 	f.Turn, f.MayExpand = len(c.turns) < servers.Turns, len(c.expanded) < servers.MostExpanded()
 	f.Alone, f.Others = len(c.expanded) == 0, t.Ledger.Beside(id)
 	f.Impatient = !c.crampedSince.IsZero() && servers.Now.Sub(c.crampedSince) >= patiencePulses*t.Cfg.Pulse

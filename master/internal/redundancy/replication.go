@@ -107,7 +107,7 @@ func (c *Controller) isTooOld(address string) bool {
 	ctx, cancel := c.term.Clock.WithTimeout(c.term.Ctx, address, questionTimeout)
 	defer cancel()
 	var identity wire.ServerIdentity
-	err := c.term.Client.GetJSON(ctx, address, wire.PathIdentity, &identity)
+	err := c.term.Probes.GetJSON(ctx, address, wire.PathIdentity, &identity)
 	// The first release does not know the question.
 	return err == nil && !identity.SetsPlacement || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrInvalid)
 }

@@ -2,7 +2,6 @@ package term
 
 import (
 	"context"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -53,7 +52,7 @@ func Begin(parent context.Context, n *node.Node, number uint64, view *state.View
 	t := &Term{
 		Node: n, Started: n.Now(), Jobs: async.Jobs{Clock: n.Clock},
 		Tree: topology.New(topology.Config{
-			SizeLimitBytes: n.Cfg.VolumeSizeLimitBytes, Pulse: n.Cfg.Pulse, Seed: rand.Uint64(),
+			SizeLimitBytes: n.Cfg.VolumeSizeLimitBytes, Pulse: n.Cfg.Pulse, Seed: n.Random(),
 			Render: render, BoundOnly: true, GarbageShare: n.Cfg.GarbageThreshold, Volumes: view.VolumeCount(),
 		}),
 		Meters:       Meters{wire.WorkRepair: {}, wire.WorkDrain: {}, wire.WorkEncoding: {}, wire.WorkVacuum: {}, wire.WorkBalance: {}},

@@ -14,6 +14,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
+	"weed/master/internal/async"
 	"weed/master/internal/async/asynctest"
 	"weed/master/internal/node"
 	"weed/master/internal/term"
@@ -25,44 +26,63 @@ import (
 // A Fixture is the term of a single master.
 type Fixture struct {
 	*term.Term
-	t     *testing.T
-	clock *asynctest.Clock
+	t      *testing.T
+	clock  Clock
+	cancel context.CancelFunc // of the term
+}
+
+// A Clock is one of the clocks of asynctest.
+type Clock interface {
+	async.Clock
+	Settle()
+	Do(request func())
+	Advance(d time.Duration)
 }
 
 // New begins a term, which ends with the test. Its clock moves only by Pass.
 func New(t *testing.T) *Fixture {
 	t.Helper()
-	return NewWith(t, func(*node.Node) {})
+	return NewWith(t, asynctest.NewClock(), func(*node.Node) {})
 }
 
-// NewWith is New with a change of the node, before its term begins.
-func NewWith(t *testing.T, change func(*node.Node)) *Fixture {
+// NewWith is New with a given clock, and with a change of the node before its term begins.
+func NewWith(t *testing.T, clock Clock, change func(*node.Node)) *Fixture {
 	t.Helper()
-	f := &Fixture{t: t, clock: asynctest.NewClock()}
+	f := &Fixture{t: t, clock: clock}
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	f.must(err)
 	cfg := node.Config{Address: ln.Addr().String(), MetaDir: t.TempDir(), VolumeSizeLimitBytes: 1 << 30, Pulse: time.Second, RepairDelay: time.Hour}
 	n := node.New(cfg, slog.New(slog.DiscardHandler), f.clock)
 	n.Client, err = client.New(client.Config{})
 	f.must(err)
-	n.Orders, n.Calls = n.Client, t.Context()
+	n.Orders, n.Probes, n.Calls = n.Client, n.Client, t.Context()
 	change(n)
 	n.Store, err = raftstore.Open(raftstore.Config{Dir: cfg.MetaDir, ID: cfg.Address, Listener: ln, Logger: n.Log}, n.Machine)
 	f.must(err)
 	t.Cleanup(func() { _, _, _ = n.Store.Close(), n.Client.Close(), ln.Close() })
 	f.awaitElection(n.Store)
 	f.begin(n)
-	t.Cleanup(func() { f.Close() })
+	t.Cleanup(f.end)
 	return f
 }
 
 func (f *Fixture) begin(n *node.Node) {
-	f.Term = term.Begin(context.Background(), n, n.Store.Term(), n.Machine.View(), func(*topology.Target) []byte { return nil })
+	ctx, cancel := context.WithCancel(context.Background())
+	f.cancel = cancel
+	f.Term = term.Begin(ctx, n, n.Store.Term(), n.Machine.View(), func(*topology.Target) []byte { return nil })
+}
+
+func (f *Fixture) end() {
+	f.cancel()
+	if serial, is := f.clock.(*asynctest.Serial); is { // its goroutines can end only while it settles
+		serial.Settle()
+	}
+	f.Close()
 }
 
 // NextTerm ends the term, and begins another term that knows only the records.
 func (f *Fixture) NextTerm() {
-	f.Close()
+	f.end()
 	f.begin(f.Node)
 }
 
