@@ -4,7 +4,7 @@ run:
   build-tags: [integration, long, samples]
 
 linters:
-  default: none
+  default: none # govet is left out, because "make vet" runs it
   enable:
     - bodyclose
     - copyloopvar
@@ -12,7 +12,6 @@ linters:
     - errcheck
     - errorlint
     - gocritic
-    - govet
     - ineffassign
     - makezero
     - misspell

@@ -22,21 +22,19 @@ TESTFLAGS ?=
 FUZZTIME ?= 60s
 DATA ?= ./data
 GO_NEEDED := $(shell sed -n 's/^go //p' go.mod)
-CHAOS_MINUTES ?= 10
-SIM_SEEDS ?= 10000
-# A schedule of two sites takes ten times as long, because it runs whole stores.
-SITE_SEEDS ?= 200
-# A store with dozens of disks takes minutes. make sim-space SPACE_SEEDS=50 SPACE_DISKS=48
-SPACE_SEEDS ?= 2
+# How long each seeded test goes on with further seeds (2m), or with how many (2500).
+BUDGET ?= $(if $(filter sim faults,$(MAKECMDGOALS)),1m)
+export WEEDTEST_BUDGET := $(BUDGET)
+# A store with dozens of disks takes minutes. make sim-space BUDGET=50 SPACE_DISKS=48
 SPACE_DISKS ?= 7
 
 # Tests have a fixed seed. SEED=7 gives another one, and SEED=new draws one, as the long runs do by default.
-SEED ?= $(if $(filter chaos faults life,$(MAKECMDGOALS)),new,1)
+SEED ?= $(if $(filter chaos faults life sweep,$(MAKECMDGOALS)),new,1)
 $(if $(shell [[ "$(SEED)" =~ ^(new|[1-9][0-9]*)$$ ]] || echo bad),$(error SEED=$(SEED): give a positive number, or SEED=new))
 export WEEDTEST_SEED := $(if $(filter new,$(SEED)),$(shell echo $$((RANDOM * 32768 + RANDOM + 1))),$(SEED))
 $(if $(filter new,$(SEED)),$(info SEED=$(WEEDTEST_SEED) repeats this run))
 
-# Build tags alone choose the tests. CONTRIBUTING.md says what each tag holds.
+# CONTRIBUTING.md says what each build tag holds.
 INTEGRATION := -tags='integration$(if $(WEED_SEAWEEDFS_SAMPLES), samples)'
 LONG := -tags=integration,long
 
@@ -108,6 +106,9 @@ RELEASE_LIST := internal/test/releases/releases.txt
 RELEASES := $(shell cut -d' ' -f1 $(RELEASE_LIST))
 RELEASE_BINARIES := $(RELEASES:%=$(CACHE)/weed-%/weed)
 
+.PHONY: releases
+releases: $(RELEASE_BINARIES) ## [Tools] build the binaries of all releases into a cache
+
 .PHONY: packages-test
 packages-test: ARCHITECTURES = $(shell $(GO) env GOARCH)
 packages-test: packages $(RELEASE_BINARIES) ## [Releases] try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
@@ -129,10 +130,6 @@ $(LAST_PACKAGES): | $(NFPM)
 	git -C "$$source" checkout -q $(lastword $(shell tail -n1 $(RELEASE_LIST))); \
 	"$$source"/deploy/packages.sh $(NFPM) "$$source"/dist amd64; mv "$$source"/dist $@
 
-.PHONY: releases-test
-releases-test: $(RELEASE_BINARIES) ## [Releases] run servers of the earlier releases beside new ones: an upgrade under load, a migration, erasure coding
-	$(GO) test $(LONG) -count=1 -v -timeout=30m -run='Release|^TestSurviveIsRaised' ./internal/test/testcluster
-
 .PHONY: arm64-test
 arm64-test: go curl s3-tools ## [Releases] run the README's blob and bucket with the binary for arm64; needs root and qemu-user
 	@command -v qemu-aarch64 >/dev/null || { echo "qemu-aarch64 is missing: install it (Debian: apt-get install qemu-user)" >&2; exit 1; }
@@ -140,7 +137,8 @@ arm64-test: go curl s3-tools ## [Releases] run the README's blob and bucket with
 	unshare --net bash deploy/test/arm64.sh "$$work/weed" $(S3_CLIENTS)/bin/aws
 
 .PHONY: release-check
-release-check: releases-test s3-suite cross arm64-test packages ## [Releases] what every release must pass besides .ci/run; builds the packages for all architectures
+release-check: ## [Releases] run the parts of .ci/long for the upgrades from all releases, the clients, and the builds and packages of all architectures
+	.ci/long upgrades clients release
 
 $(CACHE)/weed-%/weed: RELEASE_COMMIT = $(shell sed -n 's/^$* //p' $(RELEASE_LIST))
 $(CACHE)/weed-%/weed:
@@ -182,8 +180,7 @@ test: go ## [Everyday] run the tests that need only Go
 
 test-quick: test
 
-# These tests only read source code, or run the servers as other processes, which the race detector does not see.
-NO_RACE_PACKAGES := weed/internal/test/testcluster weed/internal/test/life weed/internal/test/loopdisk weed/internal/test/sweep weed/internal/arch weed/deploy/demo weed/cmd/weed weed/tools/stress
+NO_RACE_PACKAGES := $(addprefix weed/,$(shell sed -n '/^[a-z]/p' tools/ci/without-race.txt))
 # The race detector needs C. Its tests need so much CPU that a fourth package would only starve the others.
 RACE_TEST = CGO_ENABLED=1 $(subst -p=4,-p=3,$(TEST)) -race
 
@@ -206,19 +203,27 @@ test-integration: go ## [Everyday] run the tests with real processes, disks, dat
 	exit $$status
 
 .PHONY: test-tools
-test-tools: go ## [Everyday] install what "make test-integration" needs; needs Debian and micromamba
+test-tools: go debian-packages ## [Everyday] install what "make test-integration" needs; needs Debian and micromamba
+	@$(MAKE) --no-print-directory cluster-tools boto3 s3-tools browser-tools stores releases
+
+# The gate and the parts of .ci/long install only what they use.
+.PHONY: debian-packages cluster-tools gate-tools
+debian-packages:
 	.ci/debian-packages
+
+# 0.6.0 is the last release that knows no stripes.
+cluster-tools: $(lastword $(RELEASE_BINARIES)) $(CACHE)/weed-0.6.0/weed
+	$(GO) mod download
 	$(GO) -C tools/slowdisk mod download
-	@$(MAKE) --no-print-directory s3-tools browser-tools stores $(RELEASE_BINARIES)
 
 # make stress BASE=HEAD~3 COUNT=100
 BASE ?= $(shell git rev-parse -q --verify origin/HEAD || echo HEAD)
 COUNT ?= 20
+STRESS_SECONDS ?= 290
 
 .PHONY: stress
-stress: go ## [Everyday] repeat the tests that were added or changed since BASE (origin) COUNT (20) times, under load
-	@[[ "$(COUNT)" =~ ^[1-9][0-9]*$$ ]] || { echo "COUNT=$(COUNT): give a positive number" >&2; exit 1; }
-	@exec tools/stress/stress.sh "$(BASE)" $(GO) test $(INTEGRATION) -vet=off -count=$(COUNT) -failfast -timeout=2h $(TESTFLAGS)
+stress: go ## [Everyday] repeat the tests that were added or changed since BASE (origin) under load: COUNT (20) times, but for five minutes at most
+	@exec tools/stress/stress.sh "$(BASE)" "$(COUNT)" "$(STRESS_SECONDS)" $(GO) test $(INTEGRATION) -vet=off -count=1 -failfast -timeout=0 $(TESTFLAGS)
 
 SYSTEMS ?= linux/arm64 darwin/arm64 linux/arm freebsd/amd64
 
@@ -252,8 +257,10 @@ api: $(APIDIFF) ## [Checks] fail if a change of an importable package breaks pro
 $(APIDIFF):
 	GOBIN=$(dir $(APIDIFF)) $(GO) install golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
 
+gate-tools: cluster-tools boto3 $(LINT) $(APIDIFF)
+
 .PHONY: check
-check: fmt vet lint api test race ## [Everyday] before you submit a change: format, vet, lint, the Go API, and "make test" with and without the race detector
+check: fmt vet lint api test ## [Everyday] the steps of .ci/run that need no root: format, vet, lint, the Go API and "make test"
 
 .PHONY: bench
 bench: build ## [Everyday] measure CPU per request, rates and memory against the goals
@@ -303,28 +310,24 @@ fuzz: ## [Faults] run every fuzz target for FUZZTIME (60s) each
 	done <<<"$$targets"
 
 .PHONY: sim
-sim: ## [Faults] run simulated clusters of the replication protocol under SIM_SEEDS (10000) schedules of faults, and pairs of sites under SITE_SEEDS (200)
-	$(GO) test -count=1 -run='Sim$$' ./replication -sim.seeds=$(SIM_SEEDS)
-	$(GO) test -count=1 -timeout=0 -run='Sim$$' ./filer/internal/sites -sim.seeds=$(SITE_SEEDS)
+sim: ## [Faults] run the simulators of replication, of two sites, and of the planner for volumes and for sets, each for BUDGET (1m)
+	$(GO) test -vet=off -count=1 -timeout=0 -run='^Test(Sim|Simulator|SetSimulator)$$' $(TESTFLAGS) ./replication ./filer/internal/sites ./master/internal/plan
 
 .PHONY: sim-space
-sim-space: ## [Faults] let the masters' controllers fill, repair and change simulated stores: SPACE_SEEDS (2) random ones of up to SPACE_DISKS (7) large disks
-	$(GO) test $(LONG) -count=1 -timeout=0 ./master/internal/leadership -sim.seeds=$(SPACE_SEEDS) -sim.disks=$(SPACE_DISKS)
+sim-space: ## [Faults] let the masters' controllers fill, repair and change simulated stores of up to SPACE_DISKS (7) large disks; BUDGET adds random stores
+	$(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -timeout=0 ./master/internal/leadership -sim.disks=$(SPACE_DISKS)
 
 .PHONY: faults
-faults: ## [Faults] fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; long random histories
-	$(GO) test -count=1 -timeout=0 -run='Operation$$|^TestModel$$' ./internal/test/voltest -faults.all -model.seeds=100
+faults: ## [Faults] fail every operation of disks below volumes of one, two and three copies, and pull the plug before each; random histories for BUDGET (1m)
+	$(GO) test -vet=off -count=1 -timeout=0 -run='Operation$$|^TestModel$$' $(TESTFLAGS) ./internal/test/voltest -faults.all
 
-CHAOS_TESTS := Leader|Follower|Masters?[A-Z]|Replicas|Objects|ErasureChaos|MachinesChaos|SitesChaos|StripesChaos|RestoreOutlivesADisk|ClockJumpsUnder
-# The other tests that have a bound on real time, which only this target enforces.
-TIMED_TESTS := ServersFollow|ServerDiesAsLeadersChange|ClusterFromFlags|StartInAnyOrder|HeartbeatsLeaveAMasterThatHangs
+.PHONY: sweep
+sweep: ## [Faults] send all bad requests to routes in a random order, for SWEEP_TIME (5m, and 0 for all routes); needs root
+	$(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -timeout=0 -run='^TestAll$$' ./internal/test/sweep -sweep.time=$(or $(SWEEP_TIME),5m)
 
 .PHONY: chaos
-chaos: ## [Faults] one kind of fault at a time under heavy load, for CHAOS_MINUTES (10) each, with the pauses that clients see; needs root
-	$(GO) test $(LONG) -count=1 -v -p=1 -parallel=1 -run='^Test($(TIMED_TESTS))' ./volume ./internal/test/testcluster
-	$(GO) test $(LONG) -count=1 -v -timeout=0 -parallel=1 -run='^Test($(CHAOS_TESTS))' ./internal/test/testcluster \
-		-chaos.kills=100 -chaos.pause=1m -chaos.minutes=$(CHAOS_MINUTES)
-	$(GO) test $(LONG) -count=1 -v -timeout=0 -run='^TestAll$$' ./internal/test/sweep
+chaos: ## [Faults] run the parts of .ci/long with faults under heavy load; CHAOS_MINUTES (0.5) is the budget of each seeded test; needs root
+	SEED=$(WEEDTEST_SEED) .ci/long failover chaos chaos-disks
 
 # make life LIFE_SEED=7 LIFE_LAYOUT=disks LIFE_WEED=/tmp/other/weed, or make life LIFE_STEPS=/tmp/steps.life
 LIFE_MINUTES ?= 5
@@ -333,17 +336,17 @@ LIFE_RELEASE ?= $(lastword $(RELEASE_BINARIES))
 LIFE_BOUNDS ?= -life.notice=5s -life.failover=30s
 
 .PHONY: life
-life: $(LIFE_RELEASE) ## [Faults] run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
-	$(GO) test $(LONG) -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life $(LIFE_BOUNDS) \
+life: $(LIFE_RELEASE) $(CACHE)/weed-0.6.0/weed ## [Faults] run stores through random lives of LIFE_MINUTES (5), one for each layout, with clients, an operator and faults; needs root and PostgreSQL
+	$(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -timeout=0 -run='$(if $(LIFE_STEPS),^TestReplay$$,^TestLife$$/^$(or $(LIFE_LAYOUT),.*)$$)' ./internal/test/life $(LIFE_BOUNDS) \
 		-life.minutes=$(LIFE_MINUTES) -life.seed=$(or $(LIFE_SEED),0) -life.steps="$(abspath $(LIFE_STEPS))" -life.weed="$(abspath $(LIFE_WEED))" -life.release="$(LIFE_RELEASE)"
 
 .PHONY: life-plants
 life-plants: ## [Faults] plant a bug for each check of the life test, or only LIFE_PLANT, and fail unless a life finds it; needs root
-	$(GO) test $(LONG) -count=1 -v -timeout=0 -parallel=2 -run='^TestPlants$$/$(LIFE_PLANT)' ./internal/test/life $(LIFE_BOUNDS)
+	$(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -timeout=0 -parallel=2 -run='^TestPlants$$/$(LIFE_PLANT)' ./internal/test/life $(LIFE_BOUNDS)
 
 .PHONY: chaos-race
 chaos-race: ## [Faults] a short chaos run of three machines, whose servers are built with the race detector
-	WEED_RACE_SERVERS=1 $(GO) test $(INTEGRATION) -count=1 -run='^TestMachinesChaos$$' ./internal/test/testcluster
+	WEED_RACE_SERVERS=1 $(GO) test $(INTEGRATION) -count=1 -vet=off -run='^TestMachinesChaos$$' $(TESTFLAGS) ./internal/test/testcluster
 
 # Where the tests look for the clients, and what names them and their versions.
 S3_CLIENTS := $(CACHE)/s3-clients
@@ -361,6 +364,15 @@ $(S3_CLIENTS)/installed: $(addprefix $(S3_TESTS)/,requirements.txt package-lock.
 	$(S3_CLIENTS)/bin/npm ci --prefix $(S3_CLIENTS) --silent --ignore-scripts
 	mvn -q -B -f $(S3_TESTS)/pom.xml org.apache.maven.plugins:maven-dependency-plugin:2.8:copy-dependencies -DoutputDirectory=$(S3_CLIENTS)/java
 	cd $(S3_TESTS)/go && $(GO) build -o /dev/null ./...
+	touch $@
+
+# The gate has only this client, because all clients take minutes to install.
+.PHONY: boto3
+boto3: $(CACHE)/boto3/installed
+
+$(CACHE)/boto3/installed: $(S3_TESTS)/requirements.txt
+	python3 -m venv $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check "$$(grep '^boto3=' $<)"
 	touch $@
 
 BROWSER_TOOLS := $(CACHE)/browser
@@ -389,7 +401,7 @@ S3_ADMIN_CLIENTS := $(CACHE)/mc-$(MC_VERSION)-terraform-$(TERRAFORM_VERSION)-aws
 
 .PHONY: s3-admin-clients
 s3-admin-clients: $(S3_ADMIN_CLIENTS)/installed ## [Clients] let mc and Terraform manage buckets, and run minio-go's tests of encryption; the first run installs both with micromamba
-	WEED_S3_ADMIN_CLIENTS=$(S3_ADMIN_CLIENTS) $(GO) test $(LONG) -count=1 -v -timeout=30m -run='^Test(S3AdminClients|MinioEncryption)$$' ./internal/test/testcluster
+	WEED_S3_ADMIN_CLIENTS=$(S3_ADMIN_CLIENTS) $(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -timeout=30m -run='^Test(S3AdminClients|MinioEncryption)$$' ./internal/test/testcluster
 
 $(S3_ADMIN_CLIENTS)/installed:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, see https://mamba.readthedocs.io" >&2; exit 1; }
@@ -401,7 +413,7 @@ DJANGO := $(CACHE)/django-5.2.20-storages-1.14.6
 
 .PHONY: s3-django
 s3-django: $(DJANGO)/installed ## [Clients] let django-storages store public and private files; the first run installs it with pip
-	WEED_S3_DJANGO=$(DJANGO) $(GO) test $(LONG) -count=1 -v -run='^TestS3Django$$' ./internal/test/testcluster
+	WEED_S3_DJANGO=$(DJANGO) $(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -run='^TestS3Django$$' ./internal/test/testcluster
 
 $(DJANGO)/installed:
 	python3 -m venv $(@D)
@@ -414,7 +426,7 @@ S3_SUITE := $(CACHE)/versitygw-$(S3_SUITE_VERSION)-1/versitygw
 
 .PHONY: s3-suite
 s3-suite: $(S3_SUITE) ## [Clients] run Versity's public S3 suite against a server; the first time this builds it into a cache
-	WEED_S3_SUITE=$(S3_SUITE) $(GO) test $(LONG) -count=1 -v -run='^TestS3Suite$$' ./internal/test/testcluster
+	WEED_S3_SUITE=$(S3_SUITE) $(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -run='^TestS3Suite$$' ./internal/test/testcluster
 
 # The suite crashes on a grant without an ID, which is how S3 shows a group. With the changed line only those two tests fail.
 $(S3_SUITE):
@@ -430,7 +442,7 @@ CONSUL_TOOLS := $(CACHE)/consul-$(CONSUL_VERSION)-template-$(CONSUL_TEMPLATE_VER
 
 .PHONY: consul-test
 consul-test: $(CONSUL_TOOLS)/consul $(CONSUL_TOOLS)/consul-template ## [Clients] put a store behind nginx with Consul and consul-template, which the first run builds into a cache; needs nginx and redis-server
-	WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test $(LONG) -count=1 -v -run='^TestConsul' ./internal/test/testcluster
+	WEED_CONSUL_TOOLS=$(CONSUL_TOOLS) $(GO) test $(LONG) -vet=off $(TESTFLAGS) -count=1 -v -run='^TestConsul' ./internal/test/testcluster
 
 # "go install" refuses Consul, whose go.mod replaces api and sdk. So a module that is made for the build names their versions.
 $(CONSUL_TOOLS)/consul:
@@ -441,9 +453,12 @@ $(CONSUL_TOOLS)/consul:
 $(CONSUL_TOOLS)/consul-template:
 	GOBIN=$(CONSUL_TOOLS) $(GO) install github.com/hashicorp/consul-template@$(CONSUL_TEMPLATE_VERSION)
 
+.PHONY: rare-tools
+rare-tools: $(S3_ADMIN_CLIENTS)/installed $(DJANGO)/installed $(S3_SUITE) $(CONSUL_TOOLS)/consul $(CONSUL_TOOLS)/consul-template
+
 .PHONY: clients
-clients: go ## [Clients] let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store
-	internal/test/testcluster/compat/run.sh
+clients: go s3-tools ## [Clients] let public clients of SeaweedFS's HTTP API and of the tus protocol, from PyPI, npm and Maven, work with a store
+	PATH="$$PATH:$(S3_CLIENTS)/bin" internal/test/testcluster/compat/run.sh
 
 .PHONY: help
 help: ## [Tools] list the targets

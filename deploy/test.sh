@@ -40,7 +40,7 @@ part disks "$work/debian"
 part subvolumes "$work/debian"
 part upgrade-last "$work/debian" /opt/weed-0.2.0 downgrade
 part rolling "$work/debian" /opt/weed-0.2.0
-for release in "${releases[@]: -2}"; do
+for release in "${releases[@]: -3}"; do
 	part upgrade-last "$work/debian" "/opt/weed-$release"
 done
 

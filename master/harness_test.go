@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -101,7 +102,7 @@ func TestMain(m *testing.M) {
 }
 
 func testLog(t testing.TB) *slog.Logger {
-	if !testing.Verbose() {
+	if flag.Lookup("test.v").Value.String() != "true" { // testing.Verbose is also true with -json
 		return nil
 	}
 	return slog.New(slog.NewTextHandler(t.Output(), nil))

@@ -15,7 +15,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-latest
-    timeout-minutes: 120 # a runner has no caches, so it also builds the linter and all earlier releases
+    timeout-minutes: 60 # a runner has no caches, so it also builds the linter and two releases
     container:
       image: golang:1.26-bookworm
       # The tests mount small disks, create network namespaces, and use IPv6 on loopback.
@@ -25,8 +25,4 @@ jobs:
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
       - run: git config --global --add safe.directory "$PWD"
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
       - run: .ci/run

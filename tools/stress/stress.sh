@@ -1,12 +1,17 @@
 #!/usr/bin/env bash
 # Repeats the tests that were added or changed since a commit, beside busy loops. A test that depends on timing fails here, and not later in CI.
-# Usage: tools/stress/stress.sh COMMIT GO_TEST_COMMAND...
+# Usage: tools/stress/stress.sh COMMIT ROUNDS SECONDS GO_TEST_COMMAND...
 set -euo pipefail
 if ! base=$(git merge-base "$1" HEAD 2>/dev/null); then
 	echo "BASE=$1 is not a commit of this history. Name one, as in: make stress BASE=HEAD~3" >&2
 	exit 1
 fi
-shift
+rounds=$2 limit=$3
+shift 3
+if [[ ! "$rounds $limit" =~ ^[1-9][0-9]*\ [1-9][0-9]*$ ]]; then
+	echo "COUNT=$rounds STRESS_SECONDS=$limit: give positive numbers" >&2
+	exit 1
+fi
 
 test_names() { sed -nE '/func TestMain\(/d; s/^[ +]?func ((Test|Fuzz|Example)[A-Za-z0-9_]*)\(.*/\1/p'; }
 
@@ -37,31 +42,43 @@ fi
 package_of() { dirname "./$1"; }
 packages=$(for file in $files; do package_of "$file"; done | sort -u)
 
-# shellcheck disable=SC2086 # several packages
-"$@" -run='^$' $packages >/dev/null # compiles before the load begins
+names_in() { for file in $files; do [[ $(package_of "$file") != "$1" ]] || touched "$file"; done | sort -u; }
 
 # Each job gets a process group, because "go test" does not pass SIGTERM on to the test.
 set -m
-trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null || true; done' EXIT
+compiled=$(mktemp)
+trap 'for job in $(jobs -p); do kill -- "-$job" 2>/dev/null || true; done; rm -f "$compiled"' EXIT
+# A test that is cut off may hang, so that is a failure.
+trap 'echo "The tests did not end within $limit s. One of them hangs, or they need more time: make stress STRESS_SECONDS=$((limit * 3))" >&2; exit 1' ALRM
+{ sleep "$limit" && kill -ALRM $$; } &
+# A trap has to wait for a command in the foreground.
+job() { "$@" </dev/null & wait $!; }
+
+# This also compiles the tests before the load begins.
+for package in $packages; do
+	job "$@" -list=. "$package" >"$compiled"
+	# "go test" passes if a build tag leaves a test out. Examples without output are only compiled, so they are not expected here.
+	while read -r name; do
+		if [[ $name =~ ^(Test|Fuzz) ]] && ! grep -qx "$name" "$compiled"; then
+			echo "$name did not run, because its file has another build tag. Name it, as in: make stress TESTFLAGS=-tags=integration,long" >&2
+			exit 1
+		fi
+	done <<<"$(names_in "$package")"
+done
+
 for _ in $(seq "$(getconf _NPROCESSORS_ONLN)"); do
 	while kill -0 $$ 2>/dev/null; do :; done & # ends by itself if this script is killed
 done
 
-status=0
-for package in $packages; do
-	names=$(for file in $files; do [[ $(package_of "$file") != "$package" ]] || touched "$file"; done | sort -u)
-	pattern=$(paste -sd'|' - <<<"$names")
-	echo "== $package: $pattern"
-	"$@" -run="^($pattern)\$" "$package" </dev/null &
-	wait $! || status=1
-
-	# "go test" passes if a build tag leaves a test out. Examples without output are only compiled, so they are not expected here.
-	compiled=$("$@" -list=. "$package")
-	while read -r name; do
-		if [[ $name =~ ^(Test|Fuzz) ]] && ! grep -qx "$name" <<<"$compiled"; then
-			echo "$name did not run, because its file has another build tag. Name it, as in: make stress TESTFLAGS=-tags=integration,long" >&2
-			status=1
-		fi
-	done <<<"$names"
+# A round runs each test once. Another round begins only if it would fit although it took twice as long as the longest so far.
+longest=0
+for ((round = 0; round < rounds && (round == 0 || SECONDS + 2 * longest + 5 < limit); round++)); do
+	began=$SECONDS
+	for package in $packages; do
+		pattern=$(names_in "$package" | paste -sd'|' -)
+		((round > 0)) || echo "== $package: $pattern"
+		job "$@" -run="^($pattern)\$" "$package"
+	done
+	longest=$((SECONDS - began > longest ? SECONDS - began : longest))
 done
-exit $status
+echo "$round of $rounds rounds have run, and passed, in $SECONDS s."

@@ -56,7 +56,7 @@ func stress(t *testing.T, base, file, content string) *exec.Cmd {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(script, base, need.Program(t, "go"), "test", "-vet=off", "-count=1", "-v", "-timeout=5m")
+	cmd := exec.Command(script, base, "2", "300", need.Program(t, "go"), "test", "-vet=off", "-count=1", "-v", "-timeout=5m")
 	cmd.Dir = dir
 	return cmd
 }
@@ -87,8 +87,23 @@ func TestStressChoosesTests(t *testing.T) {
 	}
 }
 
+const hanging = "package p\n\nimport \"testing\"\n\nfunc TestHangs(*testing.T) {\n\tselect {}\n}\n"
+
+func TestStressKeepsToItsTime(t *testing.T) {
+	cmd := stress(t, "HEAD", "new_test.go", hanging)
+	cmd.Args[3] = "2"
+	if out, err := cmd.CombinedOutput(); err == nil || !strings.Contains(string(out), "did not end within 2 s") {
+		t.Errorf("a test that hangs: %v\n%s", err, out)
+	}
+	cmd = stress(t, "HEAD", "new_test.go", hanging)
+	cmd.Args = append(cmd.Args[:2], "1000000", "6", "sh", "-c", "echo TestHangs") // a command that passes at once
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), " of 1000000 rounds have run") {
+		t.Errorf("more rounds than fit: %v\n%s", err, out)
+	}
+}
+
 func TestStressLeavesNoProcess(t *testing.T) {
-	cmd := stress(t, "HEAD", "new_test.go", "package p\n\nimport \"testing\"\n\nfunc TestHangs(*testing.T) {\n\tselect {}\n}\n")
+	cmd := stress(t, "HEAD", "new_test.go", hanging)
 	// Every process inherits this pipe, so it ends only when the last process has ended.
 	alive, inherited, err := os.Pipe()
 	if err != nil {

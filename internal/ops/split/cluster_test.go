@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"os"
@@ -53,7 +54,7 @@ func newCluster(t *testing.T) *cluster {
 }
 
 func (c *cluster) log(server string) *slog.Logger {
-	if !testing.Verbose() {
+	if flag.Lookup("test.v").Value.String() != "true" { // testing.Verbose is also true with -json
 		return nil
 	}
 	return slog.New(slog.NewTextHandler(c.Output(), nil)).With("on", server)

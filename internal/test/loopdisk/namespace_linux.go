@@ -1,12 +1,14 @@
 package loopdisk
 
 import (
+	"errors"
 	"os"
 	"os/exec"
 	"regexp"
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"weed/internal/test/need"
 )
@@ -27,10 +29,11 @@ func InPrivateMounts(t *testing.T) bool {
 		}
 	}
 	child := exec.Command(os.Args[0], args...)
-	child.Env, child.Stdout, child.Stderr = append(os.Environ(), privateVariable+"=1"), os.Stdout, os.Stderr
+	// The output belongs to this test, also while other tests run. A drive may keep the pipe open after the child has ended.
+	child.Env, child.Stdout, child.Stderr, child.WaitDelay = append(os.Environ(), privateVariable+"=1"), t.Output(), t.Output(), time.Second
 	child.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS} // Go then makes all mounts private
 	need.Root(t, "create a mount namespace", child.Start())
-	if err := child.Wait(); err != nil {
+	if err := child.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) {
 		t.Error(err)
 	}
 	return false

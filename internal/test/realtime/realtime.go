@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// AtMost reports a step that took longer than its bound. A test that calls AtMost belongs into TIMED_TESTS in the Makefile.
+// AtMost reports a step that took longer than its bound. A test that calls AtMost belongs into the part "failover" in tools/ci/parts.go.
 func AtMost(t testing.TB, bound, took time.Duration, step string) {
 	t.Helper()
 	if took <= bound {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"log/slog"
@@ -64,7 +65,7 @@ func newCluster(t *testing.T, servers int) (*cluster, []*server) {
 }
 
 func (c *cluster) log(server string) *slog.Logger {
-	if !testing.Verbose() {
+	if flag.Lookup("test.v").Value.String() != "true" { // testing.Verbose is also true with -json
 		return nil
 	}
 	return slog.New(slog.NewTextHandler(c.Output(), nil)).With("on", server)

@@ -78,6 +78,22 @@ func TestS3Clients(t *testing.T) {
 	}
 }
 
+// TestBoto3 is the real client of the gate. It needs none of the other clients.
+func TestBoto3(t *testing.T) {
+	t.Parallel()
+	bin := need.Cached(t, "boto3/bin")
+	cert, err := testcert.Write(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	here, err := filepath.Abs(filepath.Join("testdata", "s3"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	url := "https://" + startS3(t, "-s3.cert="+cert.CertFile, "-s3.key="+cert.KeyFile)
+	runS3Client(t, "boto.py", url, "PATH="+here+string(filepath.ListSeparator)+bin, "AWS_CA_BUNDLE="+cert.CertFile)
+}
+
 // runS3Client runs a command line against the gateway at url. env must have the PATH in which the program is found.
 func runS3Client(t *testing.T, client, url string, env ...string) {
 	t.Helper()
