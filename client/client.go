@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
 )
@@ -60,6 +61,8 @@ type Config struct {
 	// Local is a volume server of the same cluster in this process, nil for none. UploadTo, and Download with BytesOnly, go
 	// to it without a connection where it takes them. If it is a Primary, UploadNew also does so for volumes with several copies.
 	Local Local
+	// Store is for the clients of weed's own servers. They name their store in each request, and other stores refuse them. Default nil: none is named.
+	Store clusterid.Sender
 }
 
 // ReadSecret reads the file with the secret of a cluster, for Config.Trust. It is read again when it changes.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/trace"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
@@ -30,7 +31,8 @@ const (
 
 // outgoing is a request as the connection sends it.
 type outgoing struct {
-	trace string // of the request for which it is sent, "" for none
+	trace string         // of the request for which it is sent, "" for none
+	store clusterid.Line // of the sender, 0 for none
 
 	method string
 	host   string
@@ -156,6 +158,9 @@ func (cn *conn) appendHead(o *outgoing) []byte {
 	}
 	if o.trace != "" {
 		b = appendField(b, trace.Header, o.trace)
+	}
+	if o.store != 0 {
+		b = append(o.store.Append(append(b, wire.HeaderStore+": "...)), "\r\n"...)
 	}
 	if o.authorization != "" {
 		b = appendField(b, fasthttp.HeaderAuthorization, o.authorization)

@@ -199,6 +199,9 @@ func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	if err := c.nameStore(ctx, o); err != nil {
+		return nil, err
+	}
 	for fresh := false; ; fresh = true {
 		if err := c.authorize(ctx, o); err != nil {
 			return nil, err
@@ -218,6 +221,9 @@ func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
 			continue
 		}
 		if err == nil {
+			if err := cn.finishStranger(o); err != nil {
+				return nil, err
+			}
 			return cn, nil
 		}
 		// Closed by the server while it was idle: nobody has seen an answer, and a new connection tells

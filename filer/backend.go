@@ -18,6 +18,7 @@ import (
 	"weed/filer/internal/expiry"
 	"weed/filer/internal/fsck"
 	"weed/filer/internal/httpapi"
+	"weed/filer/internal/identity"
 	"weed/filer/internal/notify"
 	"weed/filer/internal/rules"
 	"weed/filer/internal/sites"
@@ -56,7 +57,8 @@ func NewBackend(cfg Config, deps Deps) (_ *Backend, err error) {
 	guard.Users, cfg.Guard = deps.Keys, &guard
 	guard.Register(deps.Registry)
 	b := &Backend{cfg: cfg, deps: deps}
-	forReads := client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Local: cfg.Local, Trust: guard.Peers()}
+	forReads := client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Local: cfg.Local, Trust: guard.Peers(),
+		Store: identity.Sender(guard.Pin, deps.Store)}
 	forUploads := forReads
 	forReads.MaxGetBytes, forUploads.RetryWait = httpapi.SmallReadBytes, -1
 	forReads.DetachDownloads = true // a client may pause its download for hours. MaxConns and the limit on reading ahead bound the downloads

@@ -1,6 +1,7 @@
 package filer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"weed/filer/internal/identity"
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/fence"
 	"weed/internal/meta/format"
@@ -56,12 +58,14 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 	if err != nil {
 		return err
 	}
-	masters, err := client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Trust: cfg.Guard.Peers()})
+	pin := cmp.Or(cfg.Guard.Store(), new(clusterid.Pin))
+	pin.Set(pin.Wanted)
+	masters, err := client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Trust: cfg.Guard.Peers(), Store: identity.Sender(pin, deps.Store)})
 	if err != nil {
 		return err
 	}
 	r := &storeReporter{Enrollment: e, store: deps.Store, can: capability.Of(deps.Store), alone: cfg.Alone, masters: masters, log: deps.Logger,
-		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps}
+		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps, pin: pin, addresses: cfg.Masters}
 	stopClock := func() {}
 	if deps.Clock != nil {
 		stopClock = r.fetchClock(ctx, cfg.Masters)
@@ -102,6 +106,10 @@ type storeReporter struct {
 	log      *slog.Logger
 	identity *identity.Identity
 	deps     *Deps
+
+	pin       *clusterid.Pin
+	addresses []string // of the masters
+	stranger  string   // the refusal that was logged
 
 	expires  bool      // see wire.ClockReport
 	searched time.Time // when expires was found out
@@ -184,6 +192,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if r.pin.Line() == 0 {
+		r.pin.Set(s.Line)
+	}
 	// The id changes under a running server when a database loses its data.
 	if s.ID != r.report.ID {
 		r.report = wire.StoreReport{ID: s.ID, Server: r.Server, Location: oneLine(r.Location), Applies: s.Empty, Leaves: r.report.Leaves}
@@ -243,6 +254,12 @@ func (r *storeReporter) noteDegraded(text string) {
 func (r *storeReporter) send(ctx context.Context) error {
 	r.report.Clock = r.reportClock(ctx)
 	verdict, err := r.masters.ReportStore(ctx, &r.report)
+	if errors.Is(err, client.ErrNotReached) && r.appeal(ctx) {
+		verdict, err = r.masters.ReportStore(ctx, &r.report)
+	}
+	if err == nil && !r.follows(&verdict) {
+		return client.ErrUnavailable
+	}
 	if r.deps.Clock != nil && (err == nil || errors.Is(err, client.ErrNoStores)) {
 		r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
 	}

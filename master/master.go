@@ -1,6 +1,7 @@
 package master
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
@@ -167,6 +169,7 @@ type Master struct {
 	cfg        Config
 	deps       Deps
 	node       *node.Node
+	pin        *clusterid.Pin
 	leadership *leadership.Watcher
 	api        *httpapi.Server
 	addr       atomic.Pointer[string]
@@ -187,14 +190,16 @@ func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
 	if deps.Registry == nil {
 		deps.Registry = prometheus.NewRegistry()
 	}
+	pin := cmp.Or(cfg.Guard.Store(), new(clusterid.Pin))
 	n := node.New(node.Config{Address: cfg.Address, MetaDir: cfg.MetaDir, VolumeSizeLimitBytes: cfg.VolumeSizeLimitBytes, Pulse: cfg.Pulse,
 		RepairDelay: cfg.RepairDelay, GarbageThreshold: cfg.GarbageThreshold, LateVacuums: late, Erasure: cfg.Erasure, ErasureAfter: cfg.ErasureAfter, NoStripes: cfg.NoStripes,
-		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive}, deps.Logger, clock)
+		DefaultReplication: cfg.DefaultReplication, Survive: cfg.Survive, IsWholeServer: cfg.VolumeServer != "", AcceptStore: pin.Wanted}, deps.Logger, clock)
+	pin.Follow(n.Line)
 	if deps.Now != nil {
 		n.Now = deps.Now
 	}
 	abandoned := submit.NewLeftovers(n)
-	m := &Master{cfg: cfg, deps: deps, node: n, leadership: leadership.New(n, abandoned, cfg.OnLead)}
+	m := &Master{cfg: cfg, deps: deps, node: n, pin: pin, leadership: leadership.New(n, abandoned, cfg.OnLead)}
 	m.api = httpapi.New(httpapi.Config{SeaweedAnswers: cfg.SeaweedAnswers, Guard: cfg.Guard,
 		TokenLife: cfg.TokenLife, Version: cfg.Version, Console: cfg.Console, MachineMetrics: cfg.MachineMetrics, Backups: cfg.Backups, Cut: cfg.cut,
 		OwnDirs: cfg.OwnDirs, VolumeServer: cfg.VolumeServer, MetadataSynced: cfg.MetadataSynced},
@@ -226,12 +231,12 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	calls, endCalls := context.WithCancel(context.Background())
 	defer endCalls()
 	m.node.Calls = calls
-	if m.node.Client, err = client.New(client.Config{MaxConnsPerHost: 1024, Trust: m.cfg.Guard.Peers()}); err != nil {
+	if m.node.Client, err = client.New(client.Config{MaxConnsPerHost: 1024, Trust: m.cfg.Guard.Peers(), Store: m.pin.Send}); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.node.Client.Close()) }()
 	// A repair gives orders to thousands of servers, few to each: their connections must not stay.
-	orders, err := client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers()})
+	orders, err := client.New(client.Config{MaxIdle: time.Second, Trust: m.cfg.Guard.Peers(), Store: m.pin.Send})
 	if err != nil {
 		return err
 	}

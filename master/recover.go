@@ -17,6 +17,7 @@ import (
 // Survivor is what a master's directory has of a cluster that lost its majority.
 type Survivor struct {
 	raftstore.Remains
+	Cluster      string // the id of the cluster
 	LastKey      blob.Key
 	LastVolumeID blob.VolumeID
 	Volumes      int
@@ -34,6 +35,8 @@ func survivorOf(found raftstore.Remains, machine *state.Machine) Survivor {
 	view, keys := machine.View(), machine.S3Keys()
 	s := Survivor{Remains: found, LastKey: machine.LastKey(), LastVolumeID: machine.LastVolumeID(), Volumes: view.VolumeCount(),
 		Servers: view.ServerCount(), KeyChanges: keys.Revision}
+	id, _ := machine.ClusterID()
+	s.Cluster = clusterid.ID(id).String()
 	s.Copies = map[string][]blob.VolumeID{}
 	for v := range view.Volumes() {
 		for _, member := range v.Members {

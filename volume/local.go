@@ -12,9 +12,21 @@ import (
 // asked: `weed server` lists its own address there.
 var _ client.Primary = (*Server)(nil)
 
+// enterLocal takes the lock for a client in this process. A server that its masters refuse leaves the call to the network, where the client names its store.
+func (s *Server) enterLocal() bool {
+	if !s.open.TryRLock() {
+		return false
+	}
+	if s.beat.Estranged() != nil {
+		s.open.RUnlock()
+		return false
+	}
+	return true
+}
+
 // PutBlob implements client.Local.
 func (s *Server) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
-	if !s.open.TryRLock() {
+	if !s.enterLocal() {
 		return res, false, nil
 	}
 	defer s.open.RUnlock()
@@ -23,7 +35,7 @@ func (s *Server) PutBlob(fid blob.FileID, b *client.Blob) (res client.UploadResu
 
 // IsPrimary implements client.Primary.
 func (s *Server) IsPrimary(id blob.VolumeID) bool {
-	if !s.open.TryRLock() {
+	if !s.enterLocal() {
 		return false
 	}
 	defer s.open.RUnlock()
@@ -32,7 +44,7 @@ func (s *Server) IsPrimary(id blob.VolumeID) bool {
 
 // PutAsPrimary implements client.Primary.
 func (s *Server) PutAsPrimary(fid blob.FileID, b *client.Blob) (res client.UploadResult, taken bool, err error) {
-	if !s.open.TryRLock() {
+	if !s.enterLocal() {
 		return res, false, nil
 	}
 	defer s.open.RUnlock()
@@ -41,7 +53,7 @@ func (s *Server) PutAsPrimary(fid blob.FileID, b *client.Blob) (res client.Uploa
 
 // OpenBlob implements client.Local.
 func (s *Server) OpenBlob(fid blob.FileID, part string) (body io.ReadCloser, at client.Extent, taken bool) {
-	if !s.open.TryRLock() {
+	if !s.enterLocal() {
 		return nil, at, false
 	}
 	defer s.open.RUnlock()

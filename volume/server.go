@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,8 +15,10 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/iosched"
+	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
@@ -43,6 +46,7 @@ import (
 type Server struct {
 	cfg       Config
 	node      *core.Node
+	pin       *clusterid.Pin
 	reporting *client.Client // for what masters are told and asked about volumes
 	proxying  *client.Client // see blobapi.Config.Proxy
 	metrics   *metrics
@@ -78,20 +82,20 @@ func New(cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, ready: make(chan struct{})}
+	s := &Server{cfg: cfg, pin: cmp.Or(cfg.Guard.Store(), new(clusterid.Pin)), ready: make(chan struct{})}
 	s.budget = httpx.NewBudget(max(cfg.UploadBudgetBytes, cfg.FileSizeLimitBytes+blobapi.FormOverheadBytes), 0)
 	s.deflating = semaphore.NewWeighted(blobapi.DeflatingBytes)
 	s.images = imaging.NewWorkers()
 	s.metrics = newMetrics(s)
 	// A reader may pause for hours. Each reader holds one download at most, in place of a file, so MaxConns bounds the downloads.
-	forPeers := client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers(), DetachDownloads: true}
+	forPeers := client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers(), Store: s.pin.Send, DetachDownloads: true}
 	forProxy := forPeers
 	forProxy.DataCenter = cfg.DataCenter
 	peers, err := client.New(forPeers)
 	if err != nil {
 		return nil, err
 	}
-	if s.reporting, err = client.New(client.Config{MaxConnsPerHost: report.Connections, Trust: cfg.Guard.Peers()}); err != nil {
+	if s.reporting, err = client.New(client.Config{MaxConnsPerHost: report.Connections, Trust: cfg.Guard.Peers(), Store: s.pin.Send}); err != nil {
 		return nil, errors.Join(err, peers.Close())
 	}
 	if s.proxying, err = client.New(forProxy); err != nil {
@@ -113,7 +117,7 @@ func (s *Server) assemble() {
 	s.scrub = scrubber
 	s.beat = heartbeat.New(heartbeat.Config{
 		URL: cfg.URL, PublicURL: cfg.PublicURL, DataCenter: cfg.DataCenter, Rack: cfg.Rack, Masters: cfg.Masters, Pulse: cfg.Pulse,
-		Machine: cfg.Machine, Machines: cfg.Machines, Now: cfg.Now,
+		Machine: cfg.Machine, Machines: cfg.Machines, Now: cfg.Now, Pin: s.pin,
 	}, s.node, s.reporting, s.scrub.Describe)
 	s.node.Changed, s.node.Cluster = s.beat.Kick, s.beat.Cluster
 	s.node.Disks = func() []wire.Disk { return s.disks.Load().List() }
@@ -187,6 +191,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		return errors.Join(err, ln.Close())
 	}
 	defer s.disks.Load().Close()
+	s.beat.Lines() // reads the pin, which each request of this server names
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
 	level := slog.LevelInfo
 	if s.cfg.Disk { // the master logs the server of each disk when it joins
@@ -198,7 +203,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
 		MaxBodyBytes: s.cfg.FileSizeLimitBytes + blobapi.FormOverheadBytes,
 		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access, Changes: blobapi.Changes, Registry: s.cfg.Registry,
-		Unhandled: s.metrics.CountUnhandled,
+		Unhandled: s.metrics.CountUnhandled, Store: s.beat.Lines,
 	})
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -259,7 +264,7 @@ func (s *Server) openDisks(name string) (err error) {
 	cfg := &s.cfg
 	manager := disks.New(disks.Config{
 		Dirs: cfg.Dirs, FS: cfg.FS, StateDir: cfg.StateDir, StatePaths: cfg.StatePaths, HungAfter: cfg.DiskTimeout, SharedDevice: cfg.SharedDevice,
-		Inherited: []string{lifeName, heartbeat.ClusterName, trustedtime.VolumeFile},
+		Inherited: []string{lifeName, roster.ClusterName, trustedtime.VolumeFile}, Pin: s.pin,
 		Storage: storage.Config{Sync: cfg.Fsync, Logger: cfg.Logger, Now: s.stamp, Cutoff: s.cutoff, Latest: s.latest,
 			MinFreePercent: cfg.MinFreePercent, MinFreeBytes: cfg.MinFreeBytes,
 			ReserveForCompaction: cfg.ReserveForVacuum, Shards: s.network, Disk: cfg.Disk},
@@ -302,6 +307,10 @@ func (s *Server) Addr(ctx context.Context) (net.Addr, error) {
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	path := ctx.Path()
 	if blobapi.IsBlob(path) {
+		if refusal := s.beat.Estranged(); refusal != nil && !httpx.NamesStore(ctx) {
+			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, *refusal)
+			return
+		}
 		s.blobs.Serve(ctx, path)
 		return
 	}

@@ -1,5 +1,7 @@
 package wire
 
+import "weed/internal/cluster/clusterid"
+
 // Paths for the backup of a whole cluster.
 const (
 	PathRecords        = "/internal/records"         // GET, of the leader: Records
@@ -33,6 +35,8 @@ type Records struct {
 
 	// Clock dates a backup, and is the first trusted time of a restored directory. Releases up to 0.6.0 send none.
 	Clock TrustedTime `json:"clock,omitzero"`
+	// Inherited is the store that the masters have taken over, if they have.
+	Inherited clusterid.Line `json:"inherited,omitempty"`
 }
 
 // Policies are the policies of erasure coding that an operator has set.

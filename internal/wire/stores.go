@@ -1,6 +1,10 @@
 package wire
 
-import "time"
+import (
+	"time"
+
+	"weed/internal/cluster/clusterid"
+)
 
 // Paths of the masters that concern metadata stores.
 const (
@@ -75,6 +79,8 @@ func (f *FormerStore) Is(r *StoreRecord) bool {
 
 // A StoreVerdict is the response to a StoreReport. The store is accepted unless Pending or Replaces is set.
 type StoreVerdict struct {
+	// OwnLine is set by masters that have taken over a store. Cluster is then an id of that store, and metadata with OwnLine changes to it.
+	OwnLine  clusterid.Line `json:"ownLine,omitempty"`
 	Cluster  string         `json:"cluster"`
 	Pending  bool           `json:"pending,omitempty"`  // the leader waits for the reports of other servers
 	Replaces *StoreRecord   `json:"replaces,omitempty"` // the known store whose place the empty store would take
@@ -165,4 +171,9 @@ const (
 	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
 	StoreUnverified  = "unverified" // columns have skipped keys, and a store has not been verified since
 	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more
+
+	// The masters refuse Server, which belongs to another store. Subject is the id of that store, and Store the id of the masters' store.
+	StoreStrangeVolumes  = "strange_volumes"  // a volume server
+	StoreStrangeMetadata = "strange_metadata" // a filer or a gateway
+	StoreUnaccepted      = "unaccepted"       // the masters are blank, and would take that store over with -acceptStore
 )

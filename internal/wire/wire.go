@@ -7,6 +7,8 @@ import (
 	"maps"
 	"net/url"
 	"time"
+
+	"weed/internal/cluster/clusterid"
 )
 
 // Internal paths between servers. They are not for clients.
@@ -317,7 +319,9 @@ type Disk struct {
 
 // HeartbeatReply is the master's answer.
 type HeartbeatReply struct {
-	// Stranger says that the masters have given out volume ids, and have no record of this server.
+	// Store is the id of the masters' store. Releases up to 0.7.0 send none, and the line of Cluster counts instead.
+	Store clusterid.Line `json:"store,omitempty"`
+	// Stranger says that the masters have given out volume ids, and have no record of this server. Only releases up to 0.7.0 read it.
 	Stranger bool   `json:"stranger,omitempty"`
 	Leader   string `json:"leader"` // host:port to send heartbeats to from now on
 	// Masters are all masters, host:port each: those to turn to when the leader does not answer.
@@ -385,7 +389,8 @@ type ServerIdentity struct {
 
 // KnownCommands says up to which kind a master knows the commands of the masters' log.
 type KnownCommands struct {
-	Kinds int `json:"kinds"`
+	Store clusterid.Line `json:"store,omitempty"` // of the master; releases up to 0.7.0 send none
+	Kinds int            `json:"kinds"`
 }
 
 // MachineKinds is how many kinds of commands a master knows that understands Heartbeat.Machine.

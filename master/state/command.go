@@ -59,10 +59,11 @@ const (
 	kindSetSurvive        kind = 21
 	kindPutSet            kind = 22
 	kindRemoveSet         kind = 23
+	kindInherit           kind = 24
 )
 
 // Kinds returns how many kinds of commands this program knows: those from 1 on. It is no constant, because it grows with releases.
-func Kinds() int { return int(kindRemoveSet) }
+func Kinds() int { return int(kindInherit) }
 
 // SetPlaceKind is the kind of a SetPlace, S3KeyKind the last one of S3 keys. A kind may be proposed once all masters know it.
 const (
@@ -78,6 +79,8 @@ const (
 	SurviveKind = int(kindSetSurvive)
 	// SetsKind is the last kind for sets.
 	SetsKind = int(kindRemoveSet)
+	// InheritKind is the kind of InheritStore.
+	InheritKind = int(kindInherit)
 )
 
 // KnownKinds is how many kinds of commands the second release knows.

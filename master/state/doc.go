@@ -81,6 +81,7 @@
 //	      former placement u8 (0 unless changing)
 //	16    set                                           PutSet              *Set in force
 //	17    first volume id u32, revision u64             RemoveSet           *Set that was removed
+//	18    store id u64, final u8 (0 or 1)               InheritStore        the store id
 //
 //	text    length u16 (up to MaxTextBytes), bytes (UTF-8, no control characters)
 //	list    count u32 (1 to MaxBatch), elements; kinds 07 to 0a and 11 name each volume at most once
@@ -142,8 +143,9 @@
 //	10    server that names a machine: name text, machine text, machines u32    name
 //	11    the fields of the command 15, once; absent as long as there never was one
 //	12    set                                                                   first volume id
+//	13    id of the inherited store u64, once
 //
-// Kinds occur in ascending order, each at most once; 04 to 12 are absent while there are no records, and
+// Kinds occur in ascending order, each at most once; 04 to 13 are absent while there are no records, and
 // occur again for each further 1024 records. Masters that know only some refuse the others. The end is the
 // end of the stream. A reader refuses a kind that it does not know: to leave it out would be to lose state. A
 // state has exactly one encoding.

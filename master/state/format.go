@@ -16,10 +16,15 @@ const (
 	formatSurvive = 6
 	// formatSets has sets, too.
 	formatSets = 7
+	// formatHeir has the id of an inherited store, too.
+	formatHeir = 8
 )
 
 // FormatOf returns the lowest format that has a command.
 func (*Machine) FormatOf(command []byte) uint64 {
+	if len(command) >= 2 && kind(command[1]) >= kindInherit {
+		return formatHeir
+	}
 	if len(command) >= 2 && kind(command[1]) >= kindPutSet {
 		return formatSets
 	}
@@ -46,23 +51,26 @@ func (m *Machine) Format() (needed, known uint64) {
 	m.mu.RLock()
 	named, sets := m.live.named, m.live.sets.len()
 	m.mu.RUnlock()
+	if m.inherited.Load() != 0 {
+		return formatHeir, formatHeir
+	}
 	if sets > 0 {
-		return formatSets, formatSets
+		return formatSets, formatHeir
 	}
 	if m.Survive().Losses > 0 {
-		return formatSurvive, formatSets
+		return formatSurvive, formatHeir
 	}
 	if named > 0 {
-		return formatMachines, formatSets
+		return formatMachines, formatHeir
 	}
 	if m.HasErasure() {
-		return formatErasure, formatSets
+		return formatErasure, formatHeir
 	}
 	if m.HasChanges() {
-		return formatChanges, formatSets
+		return formatChanges, formatHeir
 	}
 	if len(m.places.Load().Of) > 0 || m.s3keys.Load().Revision > 0 {
-		return formatKeys, formatSets
+		return formatKeys, formatHeir
 	}
-	return FirstFormat, formatSets
+	return FirstFormat, formatHeir
 }

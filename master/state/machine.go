@@ -7,17 +7,20 @@ import (
 	"sync/atomic"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/clusterid"
 )
 
 // Machine is one master's copy of the state. Its methods may be called concurrently.
 type Machine struct {
-	volumes  atomic.Pointer[table]    // of live, for Volume
-	servers  atomic.Pointer[sync.Map] // of live, for Server
-	places   atomic.Pointer[Places]   // of live
-	s3keys   atomic.Pointer[S3Keys]   // of live
-	survive  atomic.Pointer[Survive]  // of live
-	view     atomic.Pointer[View]     // of this revision, nil while nobody has asked for it
-	revision atomic.Uint64
+	volumes atomic.Pointer[table]    // of live, for Volume
+	servers atomic.Pointer[sync.Map] // of live, for Server
+	places  atomic.Pointer[Places]   // of live
+	s3keys  atomic.Pointer[S3Keys]   // of live
+	survive atomic.Pointer[Survive]  // of live
+
+	ownLine, inherited atomic.Uint64        // of live
+	view               atomic.Pointer[View] // of this revision, nil while nobody has asked for it
+	revision           atomic.Uint64
 
 	mu      sync.RWMutex // guards what follows
 	live    *live
@@ -45,9 +48,10 @@ type member struct {
 
 // records is the state itself. A copy of it is a frozen one if edit grows before the next change.
 type records struct {
-	lastKey    blob.Key      // highest key leased
-	lastVolume blob.VolumeID // highest volume id given out
-	cluster    ClusterID     // zero while unset
+	lastKey    blob.Key       // highest key leased
+	lastVolume blob.VolumeID  // highest volume id given out
+	cluster    ClusterID      // zero while unset
+	inherited  clusterid.Line // zero unless the cluster is an heir
 
 	edit        uint64 // under which tables, trees and indexes may be changed in place
 	volumes     *table
@@ -166,6 +170,8 @@ func (m *Machine) announce() {
 	m.places.Store(m.live.places)
 	m.s3keys.Store(m.live.s3keys)
 	m.survive.Store(new(m.live.survive))
+	m.inherited.Store(uint64(m.live.inherited))
+	m.ownLine.Store(uint64(clusterid.ID(m.live.cluster).Line()))
 	m.view.Store(nil)
 	m.revision.Add(1)
 	if m.changed != nil {

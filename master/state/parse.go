@@ -95,6 +95,8 @@ func parse(command []byte) (operation, error) {
 		op = f.setErasure()
 	case kindSetPolicy:
 		op = f.setPolicy()
+	case kindInherit:
+		op = f.inherit()
 	case kindSetSurvive:
 		op = setSurvive{f.survive()}
 	case kindPutSet:

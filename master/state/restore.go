@@ -51,6 +51,7 @@ var maxContent = map[section]uint32{
 	sectionMachines:    blockRecords * (2*(2+MaxTextBytes) + 4),
 	sectionSurvive:     surviveBytes,
 	sectionSets:        blockRecords * maxSetBytes,
+	sectionInherited:   8,
 }
 
 func decode(from io.Reader) (*live, error) {
@@ -200,6 +201,8 @@ func (r *restoration) take(kind section, content []byte) (full bool, err error) 
 		r.live.survive = f.survive()
 	case sectionSets:
 		full = f.each(r.set)
+	case sectionInherited:
+		r.live.inherited = f.line()
 	}
 	if f.err != nil {
 		return false, fmt.Errorf("%w: section %d: %w", ErrCorrupt, kind, f.err)

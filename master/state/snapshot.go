@@ -41,6 +41,7 @@ const (
 	sectionMachines    section = 16
 	sectionSurvive     section = 17
 	sectionSets        section = 18
+	sectionInherited   section = 19
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -103,6 +104,9 @@ func (s *snapshot) WriteTo(to io.Writer) (int64, error) {
 		w.record(appendSurvive(w.block(sectionSurvive), r.survive))
 	}
 	r.sets.each(func(_ blob.VolumeID, s *Set) bool { return w.record(appendSet(w.block(sectionSets), s)) })
+	if r.inherited != 0 {
+		w.record(binary.BigEndian.AppendUint64(w.block(sectionInherited), uint64(r.inherited)))
+	}
 	w.flush()
 	w.section(sectionEnd, binary.BigEndian.AppendUint32(nil, w.sum))
 	if w.err == nil {

@@ -133,7 +133,7 @@ func withBackups(ctx context.Context, s *backup.Schedule, m *master.Config, logg
 	if s == nil {
 		return run()
 	}
-	cfg := client.Config{Masters: append([]string{reachable(m.Bind)}, m.Peers...), Trust: toolTrust(m.Guard)}
+	cfg := client.Config{Masters: append([]string{reachable(m.Bind)}, m.Peers...), Trust: toolTrust(m.Guard), Store: m.Guard.Store().Send}
 	if s.Cluster, err = backup.Connect(cfg); err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@ func withConsole(ctx context.Context, m *master.Config, own *access.Identities, 
 	if cfg.PasswordFile, err = filepath.Abs(filepath.Join(m.MetaDir, "console.password")); err != nil {
 		return err
 	}
-	if cfg.Client, err = client.New(client.Config{Masters: []string{reachable(m.Bind)}, Trust: cfg.Trust, IOTimeout: OrderPatience, RetryWait: -1}); err != nil {
+	if cfg.Client, err = client.New(client.Config{Masters: []string{reachable(m.Bind)}, Trust: cfg.Trust, IOTimeout: OrderPatience, RetryWait: -1,
+		Store: m.Guard.Store().Send}); err != nil {
 		return err
 	}
 	if cfg.Users == nil && cfg.Trust != nil {
@@ -44,7 +45,7 @@ func withConsole(ctx context.Context, m *master.Config, own *access.Identities, 
 // announce has the masters know of a filer and a gateway until stop is called. One without an address does not run. toConsole
 // leads their visitors to the console meanwhile.
 func (n node) announce(ctx context.Context, masters []string, s store.Store, fronts ...wire.Front) (toConsole fasthttp.RequestHandler, stop func() error, err error) {
-	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
+	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers(), Store: n.pins.front.Send})
 	if err != nil {
 		return nil, nil, err
 	}

@@ -285,6 +285,7 @@ func (p *diskPlan) runFirst(ctx context.Context, set *diskset.Set, own *secret.S
 		return err
 	}
 	cfg := supervisor.Config{Disks: set, Master: supervisor.Port{Bind: p.master.Bind, Address: p.master.Address}, Peers: p.peers[1:], Trust: p.guard.Peers(), Log: logger,
+		Pin:       &p.pins.master,
 		MoveAfter: min(p.master.RepairDelay, 30*time.Second)} // a disk that is mounted late should not cost a copy of all metadata
 	var present []string
 	for i := range p.paths {

@@ -136,6 +136,7 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 		}, listed...))
 	}
 	common.register(command.Flags())
+	common.registerAcceptStore(command.Flags())
 	common.registerHTTP(command.Flags())
 	own.register(command.Flags(), "")
 	peers.register(command.Flags(), gatewayPeersUsage)

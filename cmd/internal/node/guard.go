@@ -50,6 +50,7 @@ func (f *guardFlags) register(flags *pflag.FlagSet) {
 // protection is what the servers of one process have in common. Each gets a Guard of its own from it.
 type protection struct {
 	guard    *httpx.Guard
+	pins     pins
 	flags    guardFlags
 	exposure exposureFlags
 	settings *seaweed.Security
@@ -172,7 +173,7 @@ func (p *protection) open(masters []string, own *access.Identities, logger *slog
 		return nil
 	}
 	g.Trust.Accept(p.settings.Keys)
-	c, err := client.New(client.Config{Masters: masters, IOTimeout: masterPatience, RetryWait: -1, Trust: g.Trust})
+	c, err := client.New(client.Config{Masters: masters, IOTimeout: masterPatience, RetryWait: -1, Trust: g.Trust, Store: p.pins.send})
 	if err != nil {
 		return err
 	}
@@ -214,6 +215,6 @@ func (p *protection) close() (err error) {
 // guardOf returns the Guard of a server, after open.
 func (p *protection) guardOf(role string) *httpx.Guard {
 	g := *p.guard
-	g.TLS, g.Exposed = p.tls[role], p.isExposed()
+	g.TLS, g.Exposed, g.Pin = p.tls[role], p.isExposed(), p.pins.of(role)
 	return &g
 }

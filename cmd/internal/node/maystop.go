@@ -13,7 +13,7 @@ import (
 // mayStop returns nil if the cluster goes on serving when one machine stops: weed health -synced passes on each machine, and weed status
 // says that a machine may fail.
 func (g *gateway) mayStop(ctx context.Context) error {
-	c, err := client.New(client.Config{Masters: g.masters, Trust: g.trust})
+	c, err := client.New(client.Config{Masters: g.masters, Trust: g.trust, Store: g.cfg.Guard.Store().Send})
 	if err != nil {
 		return err
 	}

@@ -26,6 +26,7 @@ type nodeFlags struct {
 	ip, bind     string
 	whiteList    string
 	origins      string
+	acceptStore  string
 	seaweed      bool
 	readTokens   bool
 	pulseSeconds int
@@ -90,7 +91,7 @@ type node struct {
 // parse checks the flags of a process with servers of these roles.
 func (f *nodeFlags) parse(roles ...string) (node, error) {
 	n := node{ip: cli.PlainHost(f.ip), bind: cli.PlainHost(f.bind), version: f.version, seaweed: f.seaweed, secret: &f.secret, leastMemory: f.leastMemory, start: &f.start}
-	var errs [5]error
+	var errs [6]error
 	errs[0] = cli.CheckHost("ip", n.ip, false)
 	if n.bind != "" {
 		if errs[1] = cli.CheckHost("ip.bind", n.bind, true); errs[1] == nil {
@@ -103,6 +104,7 @@ func (f *nodeFlags) parse(roles ...string) (node, error) {
 	f.protected = n.protection
 	n.pulse, errs[3] = cli.Seconds("pulseSeconds", f.pulseSeconds)
 	n.idle, errs[4] = cli.Seconds("idleTimeout", f.idleSeconds)
+	errs[5] = n.pins.accept(f.acceptStore)
 	return n, errors.Join(errs[:]...)
 }
 

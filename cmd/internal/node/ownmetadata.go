@@ -74,7 +74,7 @@ func (n node) withMetadataReports(ctx context.Context, m *ownMetadata, run func(
 	if len(masters) == 0 {
 		masters = []string{m.server}
 	}
-	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
+	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers(), Store: n.pins.send})
 	if err != nil {
 		return err
 	}

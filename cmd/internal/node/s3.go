@@ -306,6 +306,7 @@ func Gateway(version string, command *cobra.Command) *cobra.Command {
 		}, own.service(n)))
 	}
 	common.register(command.Flags())
+	common.registerAcceptStore(command.Flags())
 	own.register(command.Flags(), "")
 	peers.register(command.Flags(), gatewayPeersUsage)
 	filers.registerCore(command.Flags(), "")

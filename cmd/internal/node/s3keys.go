@@ -62,7 +62,7 @@ func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*ga
 	}
 	// The masters of an open store want the secret for changes of keys, too.
 	proof := cmp.Or(g.trust, trust.New(s, trust.Optional))
-	if k.client, err = client.New(client.Config{Masters: g.masters, IOTimeout: masterPatience, Trust: proof}); err != nil {
+	if k.client, err = client.New(client.Config{Masters: g.masters, IOTimeout: masterPatience, Trust: proof, Store: g.cfg.Guard.Store().Send}); err != nil {
 		return nil, err
 	}
 	cfg := keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Own: g.keys, Logger: logger}

@@ -85,6 +85,7 @@ func Server(version string, command *cobra.Command) *cobra.Command {
 	state.register(command.Flags())
 	all.disks.register(command.Flags())
 	common.register(command.Flags())
+	common.registerAcceptStore(command.Flags())
 	common.registerHTTP(command.Flags())
 	masters.register(command.Flags(), "master.", "", "The master's data `directory`. The default is \"master\" in the directory of -dir that holds the state: the first, at the first start. It is created "+
 		"if needed.")

@@ -105,7 +105,11 @@ type front struct {
 // run wires the servers of a process, after protect, and runs them until ctx ends or one of them fails.
 func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (err error) {
 	var volumeServer *volume.Server
+	if !p.flags.stores.isExternal() {
+		p.pins.front.Beside = p.filer.Masters[0]
+	}
 	if s.volume != nil {
+		p.pins.volume.Beside = s.volume.Masters[0]
 		s.volume.Logger, s.volume.Guard = logger, p.guardOf("volume")
 		if volumeServer, err = volume.New(*s.volume); err != nil {
 			return err

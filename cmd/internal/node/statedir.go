@@ -127,6 +127,9 @@ func (s *stateDir) warn(logger *slog.Logger) {
 
 // check refuses a single server without its state. It would begin an empty store, and adopt the volumes of the real one.
 func (s *stateDir) check(withPeers, hasSecret bool) error {
+	if err := roster.CheckOneStore(s.found); err != nil { // before the state of either store is opened
+		return err
+	}
 	switch {
 	case s.bad != nil && s.needed:
 		return s.bad

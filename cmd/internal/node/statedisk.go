@@ -129,7 +129,7 @@ func absolutePaths(dirs []string, disks []*stateDisk) (paths []string) {
 
 // withReports watches the disks while run runs, and tells the masters of their state and of the requests that this process fails.
 func (n node) withReports(ctx context.Context, masters []string, disks []*stateDisk, run func() error) error {
-	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers()})
+	c, err := client.New(client.Config{Masters: masters, Trust: n.guard.Peers(), Store: n.pins.send})
 	if err != nil {
 		return err
 	}

@@ -3,10 +3,12 @@ package supervisor
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/raftstore"
 )
@@ -57,6 +59,9 @@ func askAll(ctx context.Context, addresses []string, ask question) map[string]me
 
 func (m *machine) askMaster(ctx context.Context, address string) (self string, said member, err error) {
 	status, err := m.client.MasterStatus(ctx, address)
+	if slices.Contains(m.ownMasters(), address) {
+		m.pinStore(ctx, address, err)
+	}
 	self, said.leader = address, status.Leader
 	for _, other := range status.Members {
 		if said.all = append(said.all, other.Address); other.Voter {
@@ -67,6 +72,16 @@ func (m *machine) askMaster(ctx context.Context, address string) (self string, s
 		}
 	}
 	return self, said, err
+}
+
+// pinStore learns the store from one of the machine's own masters, whose last question has ended with asked. The process has no directory that could say it.
+func (m *machine) pinStore(ctx context.Context, address string, asked error) {
+	var said wire.KnownCommands
+	if stranger, ok := errors.AsType[*clusterid.StrangerError](asked); ok {
+		m.Pin.Set(stranger.Theirs)
+	} else if asked == nil && m.Pin.Line() == 0 && m.client.GetJSON(ctx, address, wire.PathCommands, &said) == nil && said.Store != 0 {
+		m.Pin.Set(said.Store)
+	}
 }
 
 func (m *machine) askMetadata(ctx context.Context, address string) (self string, said member, err error) {

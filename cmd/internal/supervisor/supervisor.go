@@ -17,6 +17,7 @@ import (
 
 	"weed/client"
 	"weed/cmd/internal/diskset"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/http/httpx"
 	"weed/internal/security/trust"
 	"weed/internal/task/pause"
@@ -41,6 +42,8 @@ func addresses(ports []Port) (all []string) {
 
 // Config describes a machine.
 type Config struct {
+	// Pin gets the store of the machine's own masters.
+	Pin     *clusterid.Pin
 	Disks   *diskset.Set // open; only the supervisor may use it while Run runs
 	Volumes []Port       // of the volume server at each path of Disks, without the fast directories
 	Seats   []Port       // one for each seat that the machine has, or may get
@@ -65,7 +68,7 @@ type machine struct {
 // Run supervises a machine. It returns when ctx has ended and the children have finished their requests.
 func Run(ctx context.Context, cfg Config) (err error) {
 	m := &machine{Config: cfg}
-	if m.client, err = client.New(client.Config{Masters: m.masters(), Trust: cfg.Trust, RetryWait: -1}); err != nil {
+	if m.client, err = client.New(client.Config{Masters: m.masters(), Trust: cfg.Trust, RetryWait: -1, Store: cfg.Pin.Send}); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.client.Close()) }()

@@ -19,10 +19,11 @@ const sharedFor = 30 * time.Second
 
 // Status is what Look finds.
 type Status struct {
-	ID     string // the namespace, which stores of all releases have, and which every chunk carries
-	Empty  bool   // no name was seen in the store
-	Joined bool   // a cluster has accepted the store
-	Shared bool   // servers of another cluster use the store
+	ID     string         // the namespace, which stores of all releases have, and which every chunk carries
+	Empty  bool           // no name was seen in the store
+	Joined bool           // a cluster has accepted the store
+	Line   clusterid.Line // of the cluster that has accepted it last
+	Shared bool           // servers of another cluster use the store
 }
 
 // Identity follows one store. One goroutine may use it at a time.
@@ -64,6 +65,7 @@ func (i *Identity) Look(ctx context.Context) (Status, error) {
 		return Status{}, err
 	}
 	i.cluster, _ = clusterid.Parse(string(text)) // Join replaces what is malformed
+	i.status.Line = i.cluster.Line()
 	i.version, i.status.Joined, i.status.Shared = version, version != 0, i.now().Sub(i.foreign) < sharedFor
 	return i.status, nil
 }
@@ -86,8 +88,8 @@ func hasNames(ctx context.Context, s store.Store) (bool, error) {
 
 // Join notes in the store that a cluster uses it. It follows a Look.
 //
-// Another cluster's id in the store may be a thing of the past, as after the masters have lost their directories. So Join replaces that id.
-// Only running servers of the other cluster write it back, and then both clusters know that they share the store.
+// The caller has checked that the store is meant for this cluster, so Join replaces another id. Running servers of the other cluster write
+// their id back, and then both clusters know that they share the store.
 func (i *Identity) Join(ctx context.Context, cluster string) error {
 	own, err := clusterid.Parse(cluster)
 	if err != nil || own.IsZero() {
@@ -107,8 +109,8 @@ func (i *Identity) Join(ctx context.Context, cluster string) error {
 	if own.Compare(i.own) != clusterid.Strange {
 		i.foreign = i.now()
 	} else if !i.cluster.IsZero() {
-		i.log.Warn("the metadata store was last used with another cluster of masters: check -master, unless the masters have lost their directories",
-			"cluster", cluster, "before", i.cluster.String())
+		i.log.Warn("the metadata belongs to another store from now on",
+			"store", own.Line().String(), "before", i.cluster.Line().String())
 	}
 	i.own, i.cluster = own, own
 	return nil

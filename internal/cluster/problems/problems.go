@@ -147,6 +147,10 @@ var storeKinds = map[string]Kind{
 	wire.StoreOneCopy:     MetadataOneCopy,
 	wire.StoreUnverified:  StripesUnverified,
 	wire.StoreLostFiles:   FilesLost,
+
+	wire.StoreStrangeVolumes:  StrangeVolumes,
+	wire.StoreStrangeMetadata: StrangeMetadata,
+	wire.StoreUnaccepted:      StoreUnaccepted,
 }
 
 func ofStores(o *wire.Overview) (all []Problem) {

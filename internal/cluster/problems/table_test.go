@@ -53,6 +53,12 @@ func withWarning(kind, subject string) func(*store) {
 	}
 }
 
+func withStranger(kind string) func(*store) {
+	return func(s *store) {
+		s.StoreWarnings = []wire.StoreWarning{{Kind: kind, Server: "d:8080", Subject: "5be1c07a9d3f4826", Store: "e40d7713a2c9b85f"}}
+	}
+}
+
 func withNote(kind Kind) func(*store) {
 	return func(s *store) { s.noted = []Problem{New(kind, Fields{"reason": "no response"})} }
 }
@@ -74,6 +80,9 @@ var faults = map[Kind]func(*store){
 	MetadataMissing:   withWarning(wire.StoreMissing, "7f (/data/filer)"),
 	DiskDamaged:       withDisk(wire.Disk{Damaged: 1}),
 	MetadataShared:    withWarning(wire.StoreShared, "7f (redis)"),
+	StrangeVolumes:    withStranger(wire.StoreStrangeVolumes),
+	StrangeMetadata:   withStranger(wire.StoreStrangeMetadata),
+	StoreUnaccepted:   withStranger(wire.StoreUnaccepted),
 	ServersAwaited:    func(s *store) { s.Awaits = "start d:8080" },
 	NoVolumeServer:    func(s *store) { s.Servers = nil },
 	ServerUnready: func(s *store) {

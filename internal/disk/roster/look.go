@@ -20,6 +20,7 @@ import (
 	"sync"
 	"time"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/disk"
 	"weed/internal/disk/vfs"
 )
@@ -50,15 +51,17 @@ type File struct {
 
 // Finding is what a look at a directory has found.
 type Finding struct {
-	Path   string // absolute
-	Err    error  // the directory can't be read; the fields below are unknown
-	File   *File  // nil if there is none, or if it is from the time with another server
-	Server string // the id in .weed.id
-	Used   bool   // a server has had the directory, or it holds volumes
-	State  bool   // it holds one of StateNames
-	Secret bool   // among them the secret
-	Mount  string // the mount point of its file system, "" if that is not known
-	Drives string // as disk.Mount.Drives names them
+	Path    string         // absolute
+	Err     error          // the directory can't be read; the fields below are unknown
+	File    *File          // nil if there is none, or if it is from the time with another server
+	Server  string         // the id in .weed.id
+	Store   clusterid.Line // 0 if the directory is not pinned
+	HasData bool           // it holds volumes or shards
+	Used    bool           // a server has had the directory, or it holds volumes
+	State   bool           // it holds one of StateNames
+	Secret  bool           // among them the secret
+	Mount   string         // the mount point of its file system, "" if that is not known
+	Drives  string         // as disk.Mount.Drives names them
 }
 
 // Look reads a directory, and changes nothing. A directory that does not exist counts as empty.
@@ -73,6 +76,7 @@ func Look(fsys vfs.FS, dir string) Finding {
 	for _, e := range entries {
 		name := e.Name()
 		f.Used = f.Used || name == identityName || path.Ext(name) == ".dat"
+		f.HasData = f.HasData || slices.Contains([]string{".dat", ".idx", ".shard"}, path.Ext(name))
 		f.State = f.State || slices.Contains(StateNames, name)
 		f.Secret = f.Secret || name == secretName
 	}
@@ -87,6 +91,9 @@ func Look(fsys vfs.FS, dir string) Finding {
 	if file.Version > version {
 		f.Err = fmt.Errorf("%s %w", path.Join(dir, FileName), ErrNewer)
 	}
+	var pinned Pinned
+	_ = read(fsys, path.Join(dir, ClusterName), &pinned) // the server reports that file, and writes it again
+	f.Store = pinned.Line()
 	// An operator deletes .weed.id to make a copied directory a server of its own. The list of the original does not apply then.
 	if f.Server = identity.ID; file.ID != "" && file.Server == f.Server {
 		f.File = &file

@@ -9,7 +9,7 @@ import (
 )
 
 // restoredNames are the small files that a volume server reads at its start, and writes again if they are damaged.
-var restoredNames = []string{identityName, FileName, ".weed.clock", ".weed.cluster", ".weed.life", ".weed.limit"}
+var restoredNames = []string{identityName, FileName, ".weed.clock", ClusterName, ".weed.life", ".weed.limit"}
 
 // EmptyUnreadable replaces a small file that has a bad sector by an empty file, which its reader takes for damaged and writes again.
 // A sector may take longer to fail than that reader waits, and the whole disk would then count as hung at every start.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/valyala/fasthttp"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/failures"
 	"weed/internal/security/audit"
 	"weed/internal/security/auth"
@@ -23,6 +24,8 @@ type Guard struct {
 	Proxies  Networks     // whose X-Forwarded headers count: see ClientOf
 	Origins  *Origins     // nil = pages of all sites may change things, but read nothing
 	Trust    *trust.Trust // nil = there is no secret
+	// Pin is the store of the server, for the requests that the server sends. nil = no other server or client of the process needs it.
+	Pin *clusterid.Pin
 	// ReadTokens says that with a secret blobs are read with tokens, too.
 	ReadTokens bool
 	// ListBinds says that a key or a token is not enough to change things from an address that is not listed.

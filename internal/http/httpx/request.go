@@ -61,6 +61,9 @@ func (s *Server) refuse(ctx *fasthttp.RequestCtx) int {
 	if g := s.cfg.Guard; g != nil && !s.cfg.Signed && g.guards(ctx, s.cfg.NamesAreFree) && !g.Permit(ctx) {
 		return fasthttp.StatusForbidden
 	}
+	if status := s.refuseStranger(ctx); status != 0 {
+		return status
+	}
 	if limit := s.cfg.MaxBodyBytes; limit > 0 && int64(ctx.Request.Header.ContentLength()) > limit {
 		row := bodyErrors.Find(ErrTooLarge)
 		s.cfg.Refuse(ctx, row.Status, row.Text)

@@ -52,8 +52,10 @@ type members struct {
 	mu         sync.Mutex
 	peers      map[string]*peer  // by address; nil while there is no connection
 	failures   map[string]string // why there is none
-	leaderless time.Time         // since when current is nil
-	changed    chan struct{}     // closed when current changes from nil
+	untried    map[string]bool   // the addresses that have neither responded nor failed yet
+	home       home
+	leaderless time.Time     // since when current is nil
+	changed    chan struct{} // closed when current changes from nil
 }
 
 // peer is a connection to a member, with the status that the member has last sent. It is never changed.
@@ -65,7 +67,8 @@ type peer struct {
 
 // NewClient returns a client that has begun to connect.
 func NewClient(cfg Config) *Client {
-	c := &Client{members: members{cfg: cfg, peers: map[string]*peer{}, failures: map[string]string{}, leaderless: time.Now(), changed: make(chan struct{})}}
+	c := &Client{members: members{cfg: cfg, peers: map[string]*peer{}, failures: map[string]string{}, untried: map[string]bool{},
+		leaderless: time.Now(), changed: make(chan struct{})}}
 	c.answer = c.serve
 	c.life, c.end = context.WithCancel(context.Background())
 	c.last.Store(&peer{status: Status{Copies: len(cfg.Peers)}})
@@ -99,12 +102,13 @@ func (m *members) connectLocked(address string) {
 	if _, known := m.peers[address]; known || address == "" || len(m.peers) > len(m.cfg.Peers)+maxAddresses {
 		return
 	}
-	m.peers[address] = nil
+	m.peers[address], m.untried[address] = nil, true
 	m.group.Go(func() {
 		for again := true; again; again = pause.For(m.life, redialTime) {
 			err := m.talkTo(address)
 			m.mu.Lock()
 			m.peers[address], m.failures[address] = nil, err.Error()
+			delete(m.untried, address)
 			m.chooseLocked()
 			m.mu.Unlock()
 		}
@@ -118,6 +122,7 @@ func (m *members) talkTo(address string) error {
 		return err
 	}
 	var l *link
+	var before *peer
 	l = newLink(m.life, conn, end{serve: m.answer, status: func(version) ([]byte, <-chan struct{}) { return nil, nil }, hear: func(v version, payload []byte) error {
 		p := &peer{address: address, link: l}
 		if err := decode(v, payload, &p.status, skip); err != nil {
@@ -125,9 +130,11 @@ func (m *members) talkTo(address string) error {
 		}
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		m.peers[address] = p
+		m.home.hear(before, p)
+		m.peers[address], before = p, p
+		delete(m.untried, address)
 		delete(m.failures, address)
-		if m.chooseLocked(); m.current.Load() == nil && time.Since(m.leaderless) > time.Second {
+		if m.chooseLocked(); m.current.Load() == nil && time.Since(m.leaderless) > time.Second && m.home.admits(p, m.peers, len(m.untried)) {
 			m.connectLocked(p.status.Leader) // the leader is not among the peers
 		}
 		return nil
@@ -167,12 +174,17 @@ func (c *Client) serve(_ context.Context, v version, _ byte, args []byte) []byte
 func (m *members) chooseLocked() {
 	var best *peer
 	for _, p := range m.peers {
-		if p != nil && p.status.Leads && (best == nil || p.status.Term > best.status.Term) {
+		switch {
+		case p == nil || !p.status.Leads:
+		case !m.home.admits(p, m.peers, len(m.untried)):
+			m.failures[p.address] = "it leads the metadata of another store. If that store has replaced this one, restart this server"
+		case best == nil || p.status.Term > best.status.Term:
 			best = p
 		}
 	}
 	if best != nil {
 		m.last.Store(best)
+		m.home.choose(best)
 	}
 	switch before := m.current.Swap(best); {
 	case before != nil && best == nil:

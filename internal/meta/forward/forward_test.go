@@ -27,6 +27,7 @@ type fakeMember struct {
 	term    atomic.Uint64
 	old     atomic.Bool // new connections speak as release 0.3.0 does
 	raised  atomic.Bool
+	store   atomic.Uint64
 	after   atomic.Pointer[func()] // runs once, between an operation and its reply
 
 	mu    sync.Mutex
@@ -45,7 +46,7 @@ func (m *fakeMember) Serve(_ context.Context, do func(*Backend) error) error {
 }
 
 func (m *fakeMember) Status() (Status, <-chan struct{}) {
-	return Status{Leads: m.term.Load() > 0, Term: m.term.Load(), Copies: 2}, nil
+	return Status{Leads: m.term.Load() > 0, Term: m.term.Load(), Copies: 2, Store: m.store.Load(), NamesStore: true}, nil
 }
 
 func (m *fakeMember) cutConnections() {

@@ -39,6 +39,10 @@ type Status struct {
 	Damage        string
 	Degraded      string   // see store.Degradable
 	Unsound       []string `codec:"-"` // the members that Degraded names
+
+	// Store is the clusterid.Line in the member's copy, and counts from every member. Releases up to 0.7.0 set neither field.
+	Store      uint64 `codec:"-"`
+	NamesStore bool   `codec:"-"`
 }
 
 // Member is the member of a group that a Server belongs to.

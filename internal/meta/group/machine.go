@@ -1,6 +1,7 @@
 package group
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,11 +12,13 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/format"
 	"weed/internal/meta/forward"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/boltkv"
+	"weed/internal/meta/kv/raw"
 	"weed/internal/meta/kvstore"
 	"weed/internal/task/pause"
 )
@@ -33,6 +36,7 @@ type machine struct {
 	life    context.Context        // after its end, a commit that fails is not tried again
 
 	files   atomic.Pointer[files]
+	line    atomic.Uint64         // the store that the metadata belongs to, for a status that must not wait for the disk
 	stalled atomic.Bool           // a commit waits for the disk
 	failure atomic.Pointer[error] // why a commit was not applied; no later commit is
 
@@ -56,7 +60,14 @@ func (m *machine) open() error {
 	can.Checker = r
 	m.files.Store(&files{r, forward.Backend{Store: rules, Buckets: buckets, Can: can, Rows: capability.OfBuckets(buckets), Members: m.members,
 		Raised: r.Raised, AllowsStripes: r.AllowsStripes}})
+	m.readLine()
 	return nil
+}
+
+func (m *machine) readLine() {
+	if text, _, err := m.files.Load().backend.Store.Setting(m.life, raw.SettingCluster); err == nil { // the engine reports damage
+		m.line.Store(uint64(clusterid.LineOf(string(text))))
+	}
 }
 
 func (m *machine) close() error {
@@ -118,7 +129,11 @@ func (m *machine) applyOnce(record []byte) error {
 			return err
 		}
 	}
-	return m.files.Load().Apply(record)
+	err := m.files.Load().Apply(record)
+	if err == nil && bytes.Contains(record, []byte(raw.SettingCluster)) { // a record has its keys in plain
+		m.readLine()
+	}
+	return err
 }
 
 // probe reads a row. Only its time counts, because the engine itself reports damage.

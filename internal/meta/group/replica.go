@@ -178,7 +178,7 @@ func (r *replica) degraded(peers int) (reasons string, unsound []string) {
 }
 
 func (r *replica) status(peers int) forward.Status {
-	s := forward.Status{Term: r.raft.Term(), Leads: r.office.isOpen() && !r.shouldYield()}
+	s := forward.Status{Term: r.raft.Term(), Leads: r.office.isOpen() && !r.shouldYield(), Store: r.machine.line.Load(), NamesStore: true}
 	if s.Leader, _ = r.raft.Leader(); !s.Leads {
 		return s
 	}

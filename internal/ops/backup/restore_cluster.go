@@ -119,6 +119,10 @@ func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing 
 	if records.Cluster == s.Point.Masters.Cluster {
 		return nil, nil, errors.New("this is the cluster that was backed up: " + notEmptyAdvice)
 	}
+	if records.Inherited != 0 {
+		return nil, nil, fmt.Errorf("these masters have taken over the store %s, and a restore needs a new store. Start the new store with empty "+
+			"directories, on other ports than the servers of that store use", records.Inherited)
+	}
 	begun := records.LastVolumeID >= s.Point.Masters.LastVolumeID+minSkippedVolumes // a restore raises the ids before its first volume
 	saved, inSets := map[uint32]*repo.Volume{}, map[uint32]bool{}
 	for i := range s.Point.Volumes {

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,8 +15,11 @@ import (
 	"weed/filer/store/bolt"
 	"weed/internal/blob"
 	"weed/internal/cluster/capacity"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/kv"
+	"weed/internal/meta/kv/raw"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/security/secret"
 	"weed/internal/task/pace"
@@ -188,10 +192,36 @@ func (s *Source) finishDir(ctx context.Context, dir string) error {
 	if err := master.Restore(ctx, mdir, &s.Point.Masters, s.Point.Keys); err != nil {
 		return err
 	}
+	if err := s.pinDir(ctx, dir, mdir); err != nil {
+		return err
+	}
 	if err := writeDurably(dir, secretsFile, strings.Join(s.Point.Secrets, "\n")); err != nil {
 		return err
 	}
 	return errors.Join(os.Remove(filepath.Join(dir, unfinishedFile)), vfs.OS.SyncDir(dir))
+}
+
+// pinDir gives the volumes and the metadata to the new master. Otherwise the masters of the saved store would take them for their own.
+func (s *Source) pinDir(ctx context.Context, dir, mdir string) error {
+	restored, err := master.Inspect(mdir)
+	if err != nil {
+		return err
+	}
+	for i := range s.Point.Stores {
+		store, err := bolt.Open(s.StoreDir(dir, i), filer.StoreOptions())
+		if err != nil {
+			return err
+		}
+		_, err = store.SetSetting(ctx, raw.SettingCluster, 0, []byte(restored.Cluster))
+		if err = errors.Join(err, store.Close()); err != nil {
+			return err
+		}
+	}
+	text, err := json.Marshal(roster.Pinned{Version: roster.ClusterVersion, Cluster: restored.Cluster, Store: clusterid.LineOf(restored.Cluster)})
+	if err != nil {
+		return err
+	}
+	return writeDurably(dir, roster.ClusterName, string(text)+"\n")
 }
 
 // CheckRestored refuses to start a server on an unfinished restore, or on a restored directory without its secret. given may be nil.

@@ -138,7 +138,7 @@ func TestWrongMasterForAMoment(t *testing.T) {
 	s.Term()
 	s.Restart("-mserver=" + other.master.Addr)
 	testcluster.WaitFor(t, "the server says what is wrong", func() error {
-		if !strings.Contains(s.Log(), "correct -master") {
+		if !strings.Contains(s.Log(), "Correct -dir or -master") {
 			return errors.New("not yet")
 		}
 		return nil

@@ -28,12 +28,15 @@ func (api *Server) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	if err == nil {
 		err = api.node.Lineage.CheckServer(&hb)
 	}
+	if err == nil && !httpx.NamesStore(ctx) {
+		err = api.admitOlder(api.leadership.Leading(), &hb)
+	}
 	if err != nil {
 		api.fail(ctx, err)
 		return
 	}
 	reply := wire.HeartbeatReply{Cluster: api.node.ClusterID().String(), VolumeSizeLimitBytes: api.node.Cfg.VolumeSizeLimitBytes,
-		PulseMillis: api.node.Cfg.Pulse.Milliseconds(), Packed: true}
+		PulseMillis: api.node.Cfg.Pulse.Milliseconds(), Packed: true, Store: api.node.Line()}
 	if _, known := api.node.Machine.Server(state.ServerID(hb.URL)); !known {
 		reply.Stranger = api.node.Machine.LastVolumeID() > 0
 	}

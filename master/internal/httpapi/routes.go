@@ -165,6 +165,7 @@ var leaderRoutes = map[string]leaderRoute{
 
 	wire.PathStores:      {methods: onlyGet, access: httpx.AccessStatus, serve: by(statusRoutes.serveStores), passing: asIs},
 	wire.PathStoreForget: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveStoreForget)},
+	wire.PathAppeal:      {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveAppeal)},
 	wire.PathStoreLocks:  {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStoreLocks), passing: asIs},
 	wire.PathStoreReport: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveStoreReport), passing: asIs},
 

@@ -69,7 +69,7 @@ func keysNeedSecret(g *httpx.Guard) string {
 var withOwnProof = passing{by: passWithOwnProof}
 
 func passWithOwnProof(api *Server, ctx *fasthttp.RequestCtx, to *leadership.Allegiance) {
-	var cfg client.Config
+	cfg := client.Config{Store: api.cfg.Guard.Store().Send}
 	if httpx.Trusted(ctx) {
 		cfg.Trust = api.cfg.Guard.Secret()
 		// An optional secret is left out after a slow handshake, and the leader would then refuse every change but the first.

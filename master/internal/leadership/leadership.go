@@ -102,6 +102,9 @@ func (ls *Watcher) followLeadership(ctx context.Context) {
 				err = ls.node.Lineage.NameCluster(ctx)
 			}
 			if err == nil {
+				err = ls.node.Lineage.InheritWanted(ctx)
+			}
+			if err == nil {
 				current = ls.open(ctx, number)
 				ls.node.Log.Info("this master leads", "lastKey", uint64(ls.node.Machine.LastKey()),
 					"lastVolume", uint32(ls.node.Machine.LastVolumeID()))

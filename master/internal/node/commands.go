@@ -32,18 +32,18 @@ func (n *Node) MastersLacking(kind int) (lacking []string) {
 		return nil
 	}
 	for _, member := range n.Store.Members() {
-		if member.ID != n.Cfg.Address && n.knowledge.of(member.ID, n.AskCommands) < kind {
+		if member.ID != n.Cfg.Address && n.knowledge.of(member.ID, kind, n.AskCommands) < kind {
 			lacking = append(lacking, member.ID)
 		}
 	}
 	return lacking
 }
 
-// of returns how many kinds a master knows. It asks the master unless the master has already reported all kinds.
-func (k *knowledge) of(master string, ask func(master string) int) int {
+// of returns how many kinds a master knows. It asks the master unless the master has already reported this kind.
+func (k *knowledge) of(master string, kind int, ask func(master string) int) int {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	if k.kinds[master] < state.Kinds() {
+	if k.kinds[master] < kind {
 		if k.kinds == nil {
 			k.kinds = map[string]int{}
 		}

@@ -39,6 +39,8 @@ type Config struct {
 	NoStripes            bool
 	DefaultReplication   blob.Placement
 	Survive              int
+	IsWholeServer        bool // the master is part of weed server
+	AcceptStore          clusterid.Line
 }
 
 // Counters are the metrics that controllers count.

@@ -25,9 +25,23 @@ func (rc *Controller) Follow(old *wire.Records) error {
 	if blob.Key(old.LastKey) > state.MaxKey-minKeysLeft { // the sequence never falls
 		return fmt.Errorf("%w: the last key %d would leave this cluster too few keys for new blobs", state.ErrMalformed, old.LastKey)
 	}
+	if err := rc.refuseHeir(); err != nil {
+		return err
+	}
 	key, id := Beyond(old)
 	if _, err := node.Propose(rc.term.Ctx, rc.term.Store, state.RaiseVolumeID(id)); err != nil {
 		return err
 	}
+	if err := rc.refuseHeir(); err != nil { // the cluster could inherit until now
+		return err
+	}
 	return rc.keys.Raise(key)
+}
+
+// refuseHeir keeps a restored copy from having the id of a store whose servers still exist.
+func (rc *Controller) refuseHeir() error {
+	if line := rc.term.Lineage.Inherited(); line != 0 {
+		return fmt.Errorf("%w: these masters have taken over the store %s, and a restore needs a new store", node.ErrRefused, line)
+	}
+	return nil
 }

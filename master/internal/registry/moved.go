@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
 	"weed/master/internal/node"
@@ -166,5 +167,5 @@ func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered
 	defer cancel()
 	err := rg.term.Client.GetJSON(ctx, address, wire.PathIdentity, &who)
 	var status *client.StatusError
-	return who, err == nil || errors.As(err, &status), errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, trust.ErrStranger) || errors.Is(err, trust.ErrOpen)
+	return who, err == nil || errors.As(err, &status) || errors.As(err, new(*clusterid.StrangerError)), errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, trust.ErrStranger) || errors.Is(err, trust.ErrOpen)
 }

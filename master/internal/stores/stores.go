@@ -35,6 +35,8 @@ type use struct {
 
 // Controller judges the reports of filers and gateways during one term.
 type Controller struct {
+	Strangers *Strangers
+
 	term    *term.Term
 	book    *Book
 	changed chan struct{} // asks for an exchange at once
@@ -51,7 +53,8 @@ type Controller struct {
 
 // New returns the controller of a term.
 func New(t *term.Term, book *Book) *Controller {
-	return &Controller{term: t, book: book, changed: make(chan struct{}, 1), uses: map[user]use{}}
+	return &Controller{term: t, book: book, changed: make(chan struct{}, 1), uses: map[user]use{},
+		Strangers: &Strangers{term: t, refused: map[string]refusedServer{}}}
 }
 
 // Start exchanges the records and reviews the warnings, until the term ends.
@@ -83,6 +86,9 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	verdict := wire.StoreVerdict{Cluster: c.term.ClusterID().String(), Warnings: c.warnings}
+	if inherited := c.term.Lineage.Inherited(); inherited != 0 { // older filers write Cluster into the metadata, as its pin
+		verdict.Cluster, verdict.OwnLine = inherited.Cluster().String(), c.term.ClusterID().Line()
+	}
 	who, now, known := user{r.ID, r.Server}, c.term.Now(), c.book.known()
 	u := use{StoreReport: *r, heard: now}
 	if r.Applies && !r.Forced && indexOf(known, r.ID) < 0 {

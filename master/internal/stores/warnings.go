@@ -71,6 +71,9 @@ func (c *Controller) review() {
 		w.What, w.Advice = p.What, p.Advice()
 		now = append(now, w)
 	}
+	for _, w := range c.Strangers.warnings() {
+		warn(w)
+	}
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
 	if len(unused) > 0 && len(used) > 0 && c.term.Now().Sub(c.term.Started) >= silence {
 		warn(warningOf(wire.StoreMissing, unused))

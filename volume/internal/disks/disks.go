@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/disk"
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
@@ -30,6 +31,7 @@ import (
 
 // Config holds the settings of a Manager.
 type Config struct {
+	Pin     *clusterid.Pin // the server's store
 	Dirs    []storage.Directory
 	FS      vfs.FS
 	Storage storage.Config
@@ -101,6 +103,9 @@ func (m *Manager) Open() (*storage.Store, error) {
 		paths = append(paths, d.Path)
 	}
 	found := roster.Survey(m.raw, paths, m.cfg.HungAfter)
+	if err := roster.CheckOneStore(found); err != nil {
+		return m.store, err
+	}
 	var places []roster.Place
 	m.roster, places = roster.Match(found)
 	for i, p := range places {

@@ -154,6 +154,11 @@ func (s *bay) admitLate(l loaded) {
 	m := s.m
 	s.admitting.Store(true)
 	defer s.admitting.Store(false)
+	if l.err == nil {
+		if l.err = m.checkStore(roster.Look(s.fs.Load(), s.path)); l.err != nil {
+			s.fail(l.err)
+		}
+	}
 	if l.err == nil && l.readOnly == nil {
 		// A full disk still serves its volumes, and the next start writes these files.
 		if err := l.listing.Inherit(m.node.Self, m.cfg.Inherited...); err != nil && disk.StateOf(err) != disk.Full {
@@ -181,6 +186,19 @@ func (s *bay) admitLate(l loaded) {
 	m.store.CheckSpace()
 	m.save()
 	m.node.Changed()
+}
+
+// checkStore keeps the disk of another store closed, if it appears while the server runs.
+func (m *Manager) checkStore(found roster.Finding) error {
+	select {
+	case <-m.started:
+	default:
+		return nil // Open checks the first directories, and the server has no identity before that
+	}
+	if err := found.CheckStore(m.node.Self.ID, m.cfg.Pin.Line()); err != nil && found.HasData {
+		return fmt.Errorf("%w: %w", disk.ErrMissing, err)
+	}
+	return nil
 }
 
 // admit serves the volumes and shards of a directory that has entered the store.
@@ -247,6 +265,9 @@ func (s *bay) examine(depth disk.Depth) error {
 	}
 	found := roster.Look(raw, s.path)
 	if err := entry.Absence(found); err != nil || !found.Used {
+		return err
+	}
+	if err := s.m.checkStore(found); err != nil {
 		return err
 	}
 	if a != nil && s.anchor.Load() == a {

@@ -1,6 +1,7 @@
 package heartbeat
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"weed/internal/cluster/clusterid"
+	"weed/internal/disk/roster"
 	"weed/internal/wire"
 	"weed/volume/internal/core"
 )
@@ -17,12 +19,6 @@ import (
 // cluster is created from a survivor. The lost masters may come back and form a majority of the old cluster. A server that
 // knows the new cluster ignores them.
 
-// ClusterName is the file in each directory; clusterVersion is its layout.
-const (
-	ClusterName    = ".weed.cluster"
-	clusterVersion = 1
-)
-
 // membership says which masters this server follows.
 type membership struct {
 	// published is id for readers such as replication, which must not wait for a write to a disk that hangs.
@@ -30,17 +26,18 @@ type membership struct {
 
 	node    *core.Node
 	masters []string // as configured
+	pin     *clusterid.Pin
 
 	mu        sync.Mutex
 	loaded    bool
 	id        clusterid.ID
 	kept      clusterFile
-	complaint string // the last that was logged
+	lines     []clusterid.Line // of all directories, until a master has responded
+	complaint string           // the last that was logged
 }
 
 type clusterFile struct {
-	Version int    `json:"version"`
-	Cluster string `json:"cluster"`
+	roster.Pinned
 	// Masters are the last known masters of the cluster. Asked are the masters that were configured at that time,
 	// possibly under other names.
 	Masters []string `json:"masters"`
@@ -79,7 +76,7 @@ func (m *membership) remember(list *wire.Fellows, lastKey uint64) {
 func (m *membership) keep() {
 	content, err := json.Marshal(m.kept)
 	if err == nil {
-		err = m.node.Store.KeepFile(ClusterName, append(content, '\n'))
+		err = m.node.Store.KeepFile(roster.ClusterName, append(content, '\n'))
 	}
 	if err != nil {
 		m.node.Log.Error("the cluster id of this server was not saved, and is lost at a restart", "error", err)
@@ -105,11 +102,11 @@ func (m *membership) load() {
 		return
 	}
 	m.loaded = true
-	contents, err := m.node.Store.KeptFiles(ClusterName)
+	contents, err := m.node.Store.KeptFiles(roster.ClusterName)
 	for _, content := range contents {
 		var f clusterFile
 		id, e := clusterid.ID{}, json.Unmarshal(content, &f)
-		if e == nil && f.Version != clusterVersion {
+		if e == nil && f.Version != roster.ClusterVersion {
 			e = fmt.Errorf("layout %d is not known", f.Version)
 		}
 		if e == nil {
@@ -117,16 +114,20 @@ func (m *membership) load() {
 		}
 		if e != nil {
 			err = errors.Join(err, e)
-		} else if m.id.IsZero() || id.Compare(m.id) == clusterid.Supersedes {
+			continue
+		}
+		if m.lines = append(m.lines, f.Line()); m.id.IsZero() || id.Compare(m.id) == clusterid.Supersedes {
 			m.id, m.kept = id, f
 		}
 	}
+	m.pin.Set(m.kept.Line())
 	if err != nil {
 		m.node.Log.Error("a directory does not record which cluster of masters it belongs to", "error", err)
 	}
 }
 
-// follow decides whether a master that has answered a heartbeat is one to listen to. The error is ErrOtherMasters.
+// follow decides whether a master that has answered a heartbeat is one to listen to. The error is ErrOtherMasters,
+// or a *clusterid.StrangerError.
 func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -135,6 +136,11 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 	if err != nil {
 		return fmt.Errorf("%w: %s reports the %w %.40q", core.ErrOtherMasters, master, err, reply.Cluster)
 	}
+	// An older master refuses no stranger, and neither does a master that got its id during the request. An heir accepts its own line.
+	store := cmp.Or(reply.Store, id.Line())
+	if own := m.pin.Line(); own.Differs(store) && own != id.Line() && (reply.Store != 0 || !m.isEmpty()) {
+		return &clusterid.StrangerError{Server: master, Theirs: store, Own: own}
+	}
 	if err := m.judge(id, master, reply); err != nil {
 		if text := err.Error(); text != m.complaint {
 			m.complaint = text
@@ -142,15 +148,17 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 		}
 		return err
 	}
-	next := clusterFile{Version: clusterVersion, Cluster: id.String(), Masters: reply.Masters, Asked: m.masters,
+	next := clusterFile{Pinned: roster.Pinned{Version: roster.ClusterVersion, Cluster: id.String(), Store: store}, Masters: reply.Masters, Asked: m.masters,
 		Memory: m.kept.Memory, Fellows: m.kept.Fellows}
-	if id.IsZero() || id == m.id && slices.Equal(next.Masters, m.kept.Masters) && slices.Equal(next.Asked, m.kept.Asked) {
+	allAgree := !slices.ContainsFunc(m.lines, store.Differs)
+	if id.IsZero() || allAgree && next.Pinned == m.kept.Pinned && slices.Equal(next.Masters, m.kept.Masters) && slices.Equal(next.Asked, m.kept.Asked) {
 		return nil
 	}
 	if !m.id.IsZero() && id != m.id {
 		m.node.Log.Warn("this server switches to another cluster of masters", "master", master, "cluster", id.String(), "before", m.id.String())
 	}
-	m.id, m.kept = id, next
+	m.id, m.kept, m.lines = id, next, nil
+	m.pin.Set(store)
 	m.published.Store(&id)
 	m.keep()
 	return nil
@@ -178,22 +186,21 @@ func (m *membership) judge(id clusterid.ID, master string, reply *wire.Heartbeat
 		return fmt.Errorf("%w: %s and those of %v were both recovered from one cluster, of which only one may continue: stop one of them",
 			core.ErrOtherMasters, master, m.kept.Masters)
 	}
-	// An unrelated cluster. It may replace a cluster that lost all its directories, or the operator has moved this server to it. But it may
-	// also be one master of several that lost its directory and was started alone.
+	// Other masters of the same store. They may replace a cluster that lost all its directories, or the operator has moved this server to them.
+	// But they may also be one master of several that lost its directory and was started alone.
 	replaced := !slices.ContainsFunc(m.kept.Masters, func(old string) bool { return old != master && !slices.Contains(reply.Masters, old) })
-	brought := !slices.ContainsFunc(m.masters, func(asked string) bool {
-		return slices.Contains(m.kept.Masters, asked) || slices.Contains(m.kept.Asked, asked)
-	})
-	if !replaced && brought && reply.Stranger && len(m.node.Store.Volumes()) > 0 {
-		// Most likely a mistake. Those masters would take the volumes here for their own, and delete or overwrite some.
-		return fmt.Errorf("%w, of %v, and %s has volumes of its own, which may have the same ids: correct -master. To move this server there anyway, "+
-			"stop it and delete %s in its directories", core.ErrOtherMasters, m.kept.Masters, master, ClusterName)
-	}
-	if replaced || brought {
+	if replaced || m.isBrought() {
 		return nil
 	}
 	return fmt.Errorf("%w, of %v. If %s lost its directory, stop it and start it with the -peers of the others; to bring this server "+
 		"to the cluster of %s, start it with only those masters in -master", core.ErrOtherMasters, m.kept.Masters, master, master)
+}
+
+// isBrought reports whether -master names none of the server's former masters.
+func (m *membership) isBrought() bool {
+	return !slices.ContainsFunc(m.masters, func(asked string) bool {
+		return slices.Contains(m.kept.Masters, asked) || slices.Contains(m.kept.Asked, asked)
+	})
 }
 
 // checkOrder refuses commands from masters of another cluster. The error is ErrOtherMasters.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
 	"weed/internal/wire"
@@ -46,8 +47,9 @@ type Reporter struct {
 	taken       atomic.Pointer[[]wire.VolumeInfo] // what the leader has accepted, sorted by id; never changed
 	refused     atomic.Pointer[string]            // why no master takes this server in, nil if none says so
 	cluster     membership                        // of masters, that this server belongs to
-	hasChoice   atomic.Bool                       // see Watched
-	highestKey  atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
+	door        *door
+	hasChoice   atomic.Bool   // see Watched
+	highestKey  atomic.Uint64 // the highest key that masters give out, 0 if none has said so
 
 	mu      sync.Mutex    // guards learned
 	learned chan struct{} // closed and replaced whenever taken changes
@@ -74,6 +76,7 @@ type Config struct {
 	Machine          string
 	Machines         int
 	Masters          []string
+	Pin              *clusterid.Pin // which the reporter sets
 	Pulse            time.Duration
 	Now              func() time.Time // the machine's clock
 }
@@ -90,7 +93,8 @@ func New(cfg Config, node *core.Node, reporting *client.Client, addScrub func([]
 func (h *Reporter) Reset() {
 	*h = Reporter{
 		cfg: h.cfg, node: h.node, reporting: h.reporting, addScrub: h.addScrub,
-		cluster:   membership{node: h.node, masters: h.cfg.Masters},
+		cluster:   membership{node: h.node, masters: h.cfg.Masters, pin: h.cfg.Pin},
+		door:      newDoor(),
 		away:      outage.New(h.node.Log, outage.Grace, "no master accepts this server", "a master accepts this server"),
 		wake:      make(chan struct{}, 1),
 		report:    report.New(h.cfg.Masters, h.cfg.Pulse),
@@ -114,6 +118,8 @@ func (h *Reporter) Kick() {
 // Run sends heartbeats until ctx ends, and then says goodbye. It calls end when the masters want the server to stop: see Outcome.
 func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 	h.end = end
+	defer h.door.spoken()
+	defer time.AfterFunc(firstWordTime, h.door.spoken).Stop()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	refused := false // by a master, since all were tried
@@ -136,7 +142,7 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 			}
 		}
 		master := h.report.Master()
-		err := h.beat(ctx, master)
+		err := h.beatOrAppeal(ctx, master)
 		if err != nil && ctx.Err() == nil {
 			refused = h.missed(master, err) || refused
 			var answer *client.StatusError

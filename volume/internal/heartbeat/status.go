@@ -5,6 +5,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/volume/report"
 )
@@ -87,6 +88,12 @@ func (h *Reporter) Identity() wire.ServerIdentity {
 
 // Cluster returns the id of the cluster that this server belongs to, "" while it knows none.
 func (h *Reporter) Cluster() string { return h.cluster.cluster().String() }
+
+// Lines returns the server's store, and the line of its masters' cluster id, which other servers may still name if the masters are an heir.
+func (h *Reporter) Lines() (store, cluster clusterid.Line) {
+	cluster = h.cluster.cluster().Line() // first, because it reads the pin from the directories
+	return h.cfg.Pin.Line(), cluster
+}
 
 // CheckCommand refuses a command from masters of another cluster. The error is ErrOtherMasters.
 func (h *Reporter) CheckCommand(cluster string) error { return h.cluster.checkOrder(cluster) }

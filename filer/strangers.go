@@ -1,0 +1,54 @@
+package filer
+
+import (
+	"context"
+	"errors"
+
+	"weed/internal/cluster/clusterid"
+	"weed/internal/wire"
+)
+
+// appeal follows a report that no master of the own store has taken. It reports whether the masters accept this server now.
+func (r *storeReporter) appeal(ctx context.Context) bool {
+	a := wire.Appeal{Store: r.pin.Line(), Server: r.Server, Metadata: true, Empty: r.report.Empty, Beside: r.pin.Beside}
+	var to *clusterid.StrangerError
+	for _, master := range r.addresses {
+		err := r.masters.GetJSON(ctx, master, wire.PathCommands, nil)
+		if stranger, ok := errors.AsType[*clusterid.StrangerError](err); ok {
+			to = stranger
+		} else {
+			a.Missed = append(a.Missed, master)
+		}
+	}
+	var verdict wire.AppealVerdict
+	if to == nil || r.masters.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict) != nil {
+		return false
+	}
+	if verdict.Store == 0 {
+		r.noteStranger(verdict.Refusal)
+		return false
+	}
+	r.pin.Set(verdict.Store)
+	return true
+}
+
+// follows reports whether a verdict is of this server's store, and pins that store. Masters of releases up to 0.7.0 refuse no stranger themselves.
+func (r *storeReporter) follows(verdict *wire.StoreVerdict) bool {
+	own, theirs := r.pin.Line(), clusterid.LineOf(verdict.Cluster)
+	if own.Differs(theirs) && own != verdict.OwnLine && !r.report.Empty {
+		r.noteStranger((&clusterid.StrangerError{Server: "the leading master", Theirs: theirs, Own: own}).Error() +
+			": correct -master. If the metadata is meant for those masters, start once with -acceptStore=" + theirs.String())
+		return false
+	}
+	if r.stranger = ""; theirs != 0 && theirs != own {
+		r.pin.Set(theirs)
+	}
+	return true
+}
+
+func (r *storeReporter) noteStranger(reason string) {
+	if reason != r.stranger {
+		r.stranger = reason
+		r.log.Error("the masters belong to another store", "reason", reason)
+	}
+}

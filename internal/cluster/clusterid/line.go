@@ -1,0 +1,114 @@
+package clusterid
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"sync/atomic"
+)
+
+// A Line identifies a whole store for life: the manual calls it the store id. It is the part of the store's first cluster id that recoveries keep.
+// A restore begins a new line. The zero value says that the store is not known.
+type Line uint64
+
+// Line returns the line that the cluster has begun, or continues after a recovery.
+func (id ID) Line() Line { return Line(binary.BigEndian.Uint64(id[:])) }
+
+// LineOf returns the line of a cluster id in text, or 0 if the text is no id.
+func LineOf(cluster string) Line {
+	id, _ := Parse(cluster)
+	return id.Line()
+}
+
+// Cluster returns an id of this line, for the records in which older releases expect a cluster id.
+func (l Line) Cluster() (id ID) {
+	binary.BigEndian.PutUint64(id[:], uint64(l))
+	return id
+}
+
+// Differs reports whether both lines are known, and are not the same.
+func (l Line) Differs(other Line) bool { return l != 0 && other != 0 && l != other }
+
+// Append appends the line as 16 hex digits.
+func (l Line) Append(b []byte) []byte {
+	id := l.Cluster()
+	return hex.AppendEncode(b, id[:8])
+}
+
+func (l Line) String() string {
+	if l == 0 {
+		return ""
+	}
+	return string(l.Append(nil))
+}
+
+// ErrMalformedLine says that a text is no line.
+var ErrMalformedLine = errors.New("a store id has 16 hexadecimal digits")
+
+// ParseLine reads what String returns.
+func ParseLine(text []byte) (Line, error) {
+	var id ID
+	if len(text) == 0 {
+		return 0, nil
+	}
+	if len(text) != 16 {
+		return 0, ErrMalformedLine
+	}
+	if _, err := hex.Decode(id[:], text); err != nil || id.IsZero() {
+		return 0, ErrMalformedLine
+	}
+	return id.Line(), nil
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (l Line) MarshalText() ([]byte, error) { return []byte(l.String()), nil }
+
+// UnmarshalText implements encoding.TextUnmarshaler.
+func (l *Line) UnmarshalText(text []byte) (err error) {
+	*l, err = ParseLine(text)
+	return err
+}
+
+// A Sender returns the line that a request has to name, or 0 for none. After an error the request is not sent.
+type Sender func(context.Context) (Line, error)
+
+// A Pin says which store a server belongs to. All clients of the server share it. A nil *Pin knows no store.
+type Pin struct {
+	// Wanted is the store that the operator has named with -acceptStore.
+	Wanted Line
+	// Beside is the address of the master that the same weed server runs, if the pin comes from that server's own directories.
+	Beside string
+
+	source atomic.Pointer[func() Line]
+}
+
+// Set pins a line.
+func (p *Pin) Set(l Line) { p.Follow(func() Line { return l }) }
+
+// Follow pins whatever source returns. source must not block.
+func (p *Pin) Follow(source func() Line) { p.source.Store(&source) }
+
+// Line returns the pinned line.
+func (p *Pin) Line() Line {
+	if p != nil {
+		if source := p.source.Load(); source != nil {
+			return (*source)()
+		}
+	}
+	return 0
+}
+
+// Send is the Sender of the pin.
+func (p *Pin) Send(context.Context) (Line, error) { return p.Line(), nil }
+
+// A StrangerError says that a server has refused a request before any effect, because that server belongs to another store.
+type StrangerError struct {
+	Server      string
+	Theirs, Own Line
+}
+
+func (e *StrangerError) Error() string {
+	return fmt.Sprintf("%s belongs to the store %s, and this server to the store %s", e.Server, e.Theirs, e.Own)
+}

@@ -1,0 +1,31 @@
+package wire
+
+import "weed/internal/cluster/clusterid"
+
+// HeaderStore has the store id of the server that sends a request. A server of another store responds with 421, and with its own id in this header.
+const HeaderStore = "Weed-Store"
+
+// PathAppeal is where a server posts an Appeal after a master has refused its store id. The response is an AppealVerdict.
+const PathAppeal = "/internal/appeal"
+
+// An Appeal describes a server to the masters of another store. They take over its store, let it change to their store, or show it in their status.
+type Appeal struct {
+	Store    clusterid.Line `json:"store"`
+	Server   string         `json:"server"`             // host:port
+	Metadata bool           `json:"metadata,omitempty"` // the server is a filer or a gateway
+	Empty    bool           `json:"empty,omitempty"`    // it has no volume, no shard and no name
+	Beside   string         `json:"beside,omitempty"`   // see clusterid.Pin
+
+	// Missed are the server's own masters that may still exist, because no other master has responded at their addresses.
+	Missed []string `json:"missed,omitempty"`
+	// Brought says that the operator has given the server only other masters than it had.
+	Brought bool `json:"brought,omitempty"`
+	// OlderName is the name of a volume server whose directories were last pinned by a release up to 0.7.0.
+	OlderName string `json:"olderName,omitempty"`
+}
+
+// AppealVerdict has either of its fields.
+type AppealVerdict struct {
+	Store   clusterid.Line `json:"store,omitempty"`   // which the server belongs to from now on
+	Refusal string         `json:"refusal,omitempty"` // sentences for the operator
+}

@@ -1,0 +1,131 @@
+package stores
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weed/internal/cluster/problems"
+	"weed/internal/wire"
+	"weed/master/internal/node"
+	"weed/master/internal/term"
+	"weed/master/state"
+)
+
+// maxStrangers bounds the refused servers that the status shows.
+const maxStrangers = 16
+
+// Strangers decides on the servers of other stores, and remembers those that it has refused.
+type Strangers struct {
+	term     *term.Term
+	deciding sync.Mutex // held during a proposal, so that the first offer wins
+
+	mu      sync.Mutex
+	refused map[string]refusedServer // by address
+}
+
+type refusedServer struct {
+	warning wire.StoreWarning
+	heard   time.Time
+}
+
+// A standing is what a decision on an appeal has to know of the masters.
+type standing struct {
+	members         []string
+	isBlank, isHeir bool
+	isWholeServer   bool // they are part of weed server
+	hasWanted       bool // the operator has named their store
+	awaitsSender    bool
+}
+
+type ruling int
+
+const (
+	refuse  ruling = iota
+	inherit        // the masters take over the server's store
+	repin          // the server changes to the masters' store
+)
+
+func (s standing) rule(a *wire.Appeal) ruling {
+	// Otherwise these masters may be one of several that has lost its directory, or a trial at its address.
+	areSuccessors := !slices.ContainsFunc(a.Missed, func(master string) bool { return !slices.Contains(s.members, master) })
+	// A new weed server is a new store, and that is how the trial of a backup begins.
+	mayInherit := s.isBlank && !s.hasWanted && (!s.isWholeServer || slices.Contains(s.members, a.Beside))
+	switch {
+	case !areSuccessors && !a.Brought:
+		return refuse
+	case s.awaitsSender:
+		// The store has lost its masters under an older release, while this server was away. The other servers have changed their id then.
+		return repin
+	case mayInherit && !a.Empty && (!a.Metadata || !s.isHeir):
+		return inherit
+	case mayInherit && !a.Metadata && areSuccessors && !s.isHeir:
+		// An empty volume server remembers the servers that have the data, and these must still be accepted after the first write.
+		return inherit
+	case a.Empty:
+		return repin
+	}
+	return refuse
+}
+
+// Appeal decides on a server whose store id the masters have refused.
+func (s *Strangers) Appeal(a *wire.Appeal) (wire.AppealVerdict, error) {
+	s.deciding.Lock()
+	defer s.deciding.Unlock()
+	t := s.term
+	if t.Lineage.IsStranger(a.Store) { // else the masters have inherited since their refusal
+		switch now := s.standing(a); now.rule(a) {
+		case refuse:
+			return wire.AppealVerdict{Refusal: s.note(a, now)}, nil
+		case inherit:
+			if err := t.Lineage.Inherit(t.Ctx, a.Store, !a.Empty && !a.Metadata); err != nil {
+				return wire.AppealVerdict{}, err
+			}
+		}
+	}
+	return wire.AppealVerdict{Store: t.Line()}, nil
+}
+
+func (s *Strangers) standing(a *wire.Appeal) standing {
+	t := s.term
+	record, isKnown := t.Machine.Server(state.ServerID(a.OlderName))
+	now := standing{isBlank: t.Lineage.IsBlank(), isHeir: t.Lineage.Inherited() != 0, isWholeServer: t.Cfg.IsWholeServer, hasWanted: t.Cfg.AcceptStore != 0}
+	// An heir has the id of the servers that it awaits.
+	now.awaitsSender = isKnown && !node.HasReported(record) && !now.isHeir
+	for _, member := range t.Store.Members() {
+		now.members = append(now.members, member.ID)
+	}
+	return now
+}
+
+// note remembers a refusal, and returns its sentences.
+func (s *Strangers) note(a *wire.Appeal, now standing) string {
+	w := wire.StoreWarning{Kind: wire.StoreStrangeVolumes, Server: a.Server, Store: s.term.Line().String(), Subject: a.Store.String()}
+	if a.Metadata {
+		w.Kind = wire.StoreStrangeMetadata
+	}
+	// -acceptStore is advised only if it is all that is missing.
+	if now.isWholeServer, now.hasWanted, now.isHeir = false, false, false; now.rule(a) == inherit {
+		w.Kind = wire.StoreUnaccepted
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if _, isListed := s.refused[a.Server]; isListed || len(s.refused) < maxStrangers {
+		s.refused[a.Server] = refusedServer{w, s.term.Now()}
+	}
+	p := problems.OfStoreWarning(w)
+	return p.What + " " + p.Advice()
+}
+
+// warnings returns a warning for each server that was refused lately.
+func (s *Strangers) warnings() (all []wire.StoreWarning) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	lasts := max(silence, term.SilentPulses*s.term.Cfg.Pulse)
+	maps.DeleteFunc(s.refused, func(_ string, r refusedServer) bool { return s.term.Now().Sub(r.heard) >= lasts })
+	for _, server := range slices.Sorted(maps.Keys(s.refused)) {
+		all = append(all, s.refused[server].warning)
+	}
+	return all
+}

@@ -1,0 +1,134 @@
+package heartbeat
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weed/client"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/wire"
+)
+
+// firstWordTime bounds how long clients wait at the start for the first heartbeat. Without masters, what is stored is served all the same.
+const firstWordTime = time.Second
+
+// A door decides on the requests that name no store. If the masters of another store have the addresses of this server's masters,
+// their clients may come here, with file ids that mean other blobs.
+type door struct {
+	firstWord chan struct{} // closed when the first heartbeat has ended
+	spoken    func()        // closes firstWord
+	refusal   atomic.Pointer[string]
+	heardOwn  bool // a master of the own store has responded since the last refusal; owned by Run
+}
+
+func newDoor() *door {
+	d := &door{firstWord: make(chan struct{})}
+	d.spoken = sync.OnceFunc(func() { close(d.firstWord) })
+	return d
+}
+
+// meetOwn notes a response of a master of the server's store.
+func (d *door) meetOwn() {
+	d.heardOwn = true
+	d.refusal.Store(nil)
+}
+
+// meetStranger closes the door, but only when the server's own masters have had their turn. A stranger among them does no harm.
+func (d *door) meetStranger(refusal string) {
+	if !d.heardOwn {
+		d.refusal.Store(&refusal)
+	}
+	d.heardOwn = false
+}
+
+// Estranged returns why the server refuses requests for blobs that name no store, or nil if it serves them.
+func (h *Reporter) Estranged() *string {
+	select {
+	case <-h.door.firstWord: // without the channel's lock
+	default:
+		<-h.door.firstWord
+	}
+	return h.door.refusal.Load()
+}
+
+// beatOrAppeal sends a heartbeat. If the master belongs to another store, the server appeals, and sends another heartbeat if that has helped.
+func (h *Reporter) beatOrAppeal(ctx context.Context, master string) error {
+	defer h.door.spoken()
+	err := h.beat(ctx, master)
+	stranger, isStranger := errors.AsType[*clusterid.StrangerError](err)
+	if !isStranger {
+		if status, ok := errors.AsType[*client.StatusError](err); err == nil || ok && status.Status == http.StatusServiceUnavailable {
+			h.door.meetOwn()
+		}
+		return err
+	}
+	verdict := h.appeal(ctx, stranger)
+	if verdict.Store == 0 {
+		h.door.meetStranger(verdict.Refusal)
+		return &client.StatusError{Status: http.StatusConflict, Message: verdict.Refusal}
+	}
+	h.cluster.repin(verdict.Store)
+	h.door.meetOwn()
+	return h.beat(ctx, master)
+}
+
+func (h *Reporter) appeal(ctx context.Context, to *clusterid.StrangerError) (verdict wire.AppealVerdict) {
+	if h.cluster.hasDirectoryOf(to.Theirs) {
+		return wire.AppealVerdict{Store: to.Theirs}
+	}
+	a := h.cluster.appeal(to.Server)
+	a.Server, a.Empty = h.cfg.URL, h.cluster.isEmpty()
+	ctx, cancel := context.WithTimeout(ctx, h.report.Timeout())
+	defer cancel()
+	switch err := h.reporting.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict); {
+	case errors.Is(err, client.ErrNotFound):
+		return wire.AppealVerdict{Refusal: to.Error() + ": correct -master. If that master has lost its directory, upgrade it, and start it empty again"}
+	case err != nil:
+		verdict = wire.AppealVerdict{Refusal: to.Error()}
+		if status, ok := errors.AsType[*client.StatusError](err); ok {
+			verdict.Refusal += ", and says: " + status.Message
+		}
+	}
+	return verdict
+}
+
+// isEmpty reports whether the server certainly has no data. A disk that is out of service may have some.
+func (m *membership) isEmpty() bool {
+	shards, _ := m.node.Shelf.List()
+	return len(m.node.Store.Volumes())+len(m.node.Store.Unserved())+len(shards) == 0 && !m.node.AnyDiskOut()
+}
+
+// hasDirectoryOf reports whether a directory of this server was pinned to a store at the start. Under releases up to 0.7.0, a store that lost its
+// masters changed its id, and a directory that was away or read-only kept the old id. The server opens no directory of a stranger.
+func (m *membership) hasDirectoryOf(line clusterid.Line) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Contains(m.lines, line)
+}
+
+// appeal describes the server's pin to the master at an address.
+func (m *membership) appeal(master string) wire.Appeal {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	a := wire.Appeal{Store: m.pin.Line(), Beside: m.pin.Beside, Brought: m.isBrought(),
+		Missed: slices.DeleteFunc(slices.Clone(m.kept.Masters), func(own string) bool { return own == master })}
+	if m.kept.Store == 0 {
+		a.OlderName = m.node.Self.Name
+	}
+	return a
+}
+
+// repin has the server belong to a store. The next heartbeat that is accepted writes that down.
+func (m *membership) repin(line clusterid.Line) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if line != m.pin.Line() {
+		m.kept.Memory, m.kept.Fellows = nil, 0 // or the masters would wait for the servers of the other store
+		m.pin.Set(line)
+	}
+}
