@@ -27,12 +27,14 @@ func (c *Client) S3Keys(ctx context.Context, known wire.S3Keys) (wire.S3Keys, er
 	if err := c.askMaster(ctx, wire.PathS3Keys+last.Query()+"&history="+url.QueryEscape(last.History), &now); err != nil {
 		return known, fmt.Errorf("list the keys of S3 clients: %w", lacksS3Keys(err))
 	}
-	if now.Partial || now.History == "" && now.Same(&last.S3Keys) { // masters up to 0.6.0 send all records or none
+	// Masters up to 0.6.0 have no history, and send no records for the revision that was asked for.
+	if now.Partial || now.History == "" && now.Cluster == last.Cluster && now.Revision == last.Revision {
 		now.Complete(last.S3Keys)
 	}
-	if c.s3Keys.Store(&now); now.Same(&known) {
-		return known, nil
+	if now.Same(&known) {
+		now.S3Keys = known // one list for both, which makes the next comparison quick
 	}
+	c.s3Keys.Store(&now)
 	return now.S3Keys, nil
 }
 

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"fmt"
+	"reflect"
 	"slices"
 	"sort"
 	"strings"
@@ -28,9 +29,14 @@ type S3Keys struct {
 // Query returns what to add to PathS3Keys to hear only of later changes.
 func (s *S3Keys) Query() string { return fmt.Sprintf("?cluster=%s&revision=%d", s.Cluster, s.Revision) }
 
-// Same reports whether other is the same revision.
+// Same reports whether other has the same revision and the same records. Masters that were set back to older files count the same
+// revisions again.
 func (s *S3Keys) Same(other *S3Keys) bool {
-	return s.Cluster == other.Cluster && s.Revision == other.Revision
+	if s.Cluster != other.Cluster || s.Revision != other.Revision || len(s.Keys) != len(other.Keys) {
+		return false
+	}
+	// A list never changes, so a poll without news compares no records.
+	return len(s.Keys) == 0 || &s.Keys[0] == &other.Keys[0] || reflect.DeepEqual(s.Keys, other.Keys)
 }
 
 // An S3KeysUpdate has all records, or only the changes since the revision that was asked for.
