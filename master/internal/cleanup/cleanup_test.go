@@ -133,6 +133,22 @@ func TestCreationIsGivenUpIfTheCopiesHaveNotJoined(t *testing.T) {
 	}
 }
 
+// The masters have returned to a copy of their directory from the middle of a creation.
+func TestCreationIsNotGivenUpIfTheVolumeMayBeInUse(t *testing.T) {
+	x := start(t, state.Creating, blob.TTL{})
+	x.report(wire.Heartbeat{Leaving: true})
+	x.wantKept("while its server is down", x.cl.SettleOrphans)
+
+	for _, holder := range []string{"member:1", "other:1"} {
+		x = start(t, state.Creating, blob.TTL{}, "member:1")
+		x.report(wire.Heartbeat{URL: holder, Volumes: []wire.VolumeInfo{{ID: 1, Version: 3, SizeBytes: 100,
+			ReplicaPlacement: wire.ReplicaPlacement{SameRackCount: 1}}}})
+		if x.Do(x.cl.SettleOrphans); x.volume().State != state.Writable {
+			t.Errorf("with blobs on %s, the volume is %v", holder, x.volume().State)
+		}
+	}
+}
+
 func TestVolumeExpiresOnlyIfItsRecordAgrees(t *testing.T) {
 	minute := blob.TTL{Count: 1, Unit: blob.TTLMinute}
 	for when, x := range map[string]*fixture{"without a time to live": start(t, state.Writable, blob.TTL{}), "unfinished": start(t, state.Creating, minute)} {

@@ -154,24 +154,29 @@ var unsettled = outage.Kind{Began: "could not resolve a volume that was being cr
 
 // SettleOrphans decides on volumes whose creation is unfinished: an earlier leader began it, or this leader never learned the outcome. A
 // volume becomes writable if every member reports a finished copy. Otherwise it is deleted, once the servers have had time to report.
+//
+// The records may be older than the disks, and the volume may have been in use since. So a volume with blobs becomes writable too, and a
+// volume waits while all its members are down.
 func (cl *Controller) SettleOrphans() {
 	for _, id := range cl.term.Records.Pending() {
 		v, ok := cl.term.Machine.Volume(id)
 		if !ok || v.State != state.Creating || cl.Claims.mayHave(id) {
 			continue
 		}
-		whole, open := true, false
+		whole, open, heard := true, false, false
+		used := slices.ContainsFunc(cl.term.Tree.Strays(id), func(s topology.Stray) bool { return s.Info.SizeBytes > emptyLogBytes })
 		for _, member := range v.Members {
 			p := cl.term.Tree.Presence(id, string(member))
 			// A crash may have left the files of a copy without its membership. If that is so for all copies, none of them ever leads.
 			isUnfinished := len(v.Members) > 1 && !p.InSync && p.SizeBytes <= emptyLogBytes
 			whole = whole && p.Heard && p.Holds && !isUnfinished
-			open = open || p.Here && !p.Heard
+			open, heard = open || p.Here && !p.Heard, heard || p.Heard
+			used = used || p.Holds && p.SizeBytes > emptyLogBytes
 		}
 		to := state.Deleting
-		if whole {
+		if whole || used {
 			to = state.Writable
-		} else if open || cl.term.Warming() {
+		} else if open || !heard || cl.term.Warming() {
 			continue
 		}
 		err := cl.term.Records.SetState(v, to)
