@@ -93,6 +93,9 @@ type Overview struct {
 	// is among the Troubles.
 	Orphans int `json:"orphans,omitempty"`
 
+	// Leftovers wait for disk.giveup. They are ordered by volume.
+	Leftovers []Leftover `json:"leftovers,omitempty"`
+
 	// Work is the background work that has something left to do. Masters up to 0.4.0 report none.
 	Work []Work `json:"work,omitempty"`
 	// Survive is what the store should survive. Weaker names some collections with data whose own replication survives less.

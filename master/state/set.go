@@ -51,6 +51,7 @@ type Column struct {
 	Promised uint64
 	Target   ServerID
 	// Checked is the incarnation of the holder in which the column was created, or was last compared with the other columns.
+	// An ordinary column has no holder. There, any other value than 0 says that its volume was found, and was not recorded with its twins.
 	Checked uint64
 	// Ordinary says that a volume has taken the place of this data column permanently. The column has no holder then.
 	Ordinary bool

@@ -249,7 +249,7 @@ const removeOrphan = "volume.reclaim takes over what only this copy has, and rem
 // WhyStray says why a copy is an orphan replica. v is nil if the volume has no record.
 func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state.ServerID) string {
 	layout, ok := plan.RecordLayout(info)
-	server, verdict := h.term.AddressOf(name), h.runner.VerdictOf(blob.VolumeID(info.ID), name)
+	server, found := h.term.AddressOf(name), h.runner.FindingOn(blob.VolumeID(info.ID), name)
 	switch {
 	case v == nil && h.term.Machine.View().Removed(blob.VolumeID(info.ID)):
 		return "its volume was deleted: volume.reclaim ID deletes this copy, too. If the volume was given up as lost, or the copy comes from " +
@@ -260,8 +260,10 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state
 		return "no master knows its volume yet: the masters register it within a few heartbeats"
 	case !ok || !v.Matches(layout):
 		return "another volume has its id: give its files an id that is free, and restart the server"
-	case verdict == wire.OrphanAhead:
+	case found.Verdict == wire.OrphanAhead:
 		return "it has acknowledged writes that its volume lacks, so do not remove it: volume.reclaim brings them back"
+	case found.IsLeftover():
+		return "it has another log than its volume, and may come from another cluster: weed export saves its blobs, and weed disk giveup deletes it"
 	case plan.Newer(info, v):
 		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volumeId=ID -server=%s if they have lost their state", server)
 	case len(v.Members) < v.Copies():
@@ -269,9 +271,6 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state
 	case v.Copies() > 1 && info.CopyEpoch == 0 && plan.NeverMember(info):
 		return fmt.Sprintf("its volume has all its copies elsewhere. If SeaweedFS wrote it, it may have newer blobs: "+
 			"volume.move -volumeId=ID -from=%s -to=%s merges it. Else, %s", h.term.AddressOf(v.Members[len(v.Members)-1]), server, removeOrphan)
-	case verdict == wire.OrphanUnrelated:
-		return "it has another log than its volume, and may come from another cluster: save its blobs with weed export, and then remove its files " +
-			"when the server is stopped"
 	}
 	return "its volume has all its copies elsewhere: " + removeOrphan
 }

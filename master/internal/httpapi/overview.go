@@ -27,6 +27,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	}
 	outlooks := h.Redundancy.Summary()
 	o.Settling, o.Orphans = len(outlooks.Degraded) > 0 || outlooks.Unchecked || h.Health.AnyDegraded(), outlooks.Unproven
+	o.Leftovers = h.Redundancy.Leftovers()
 	stores := h.Stores.Status()
 	o.StripesAwaitUpgrade = h.Redundancy.Openings.AwaitUpgrade(stores.Stores)
 	o.StoreWarnings, o.Backup = stores.Warnings, h.api.node.Backups.Status()

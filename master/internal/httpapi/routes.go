@@ -189,6 +189,8 @@ var leaderRoutes = map[string]leaderRoute{
 	wire.PathS3Keys:      {methods: onlyGet, access: httpx.AccessSecret, serve: by(internalRoutes.serveS3Keys), passing: asIs},
 	wire.PathS3KeyPut:    {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveS3KeyPut), passing: withOwnProof},
 	wire.PathS3KeyRemove: {methods: onlyPost, access: httpx.AccessSecret, serve: by(internalRoutes.serveS3KeyRemove), passing: withOwnProof},
+
+	wire.PathLeftoverGiveUp: {methods: onlyPost, decides: true, access: httpx.AccessAdmin, serve: by(adminRoutes.serveLeftoverGiveUp)},
 }
 
 // byLeader serves a request on the leader, or forwards it. Every master checks the method itself.

@@ -76,7 +76,7 @@ func (h statusRoutes) reportColumn(server string, info wire.VolumeInfo) CopyRepo
 	id, view := blob.VolumeID(info.ID), h.Term.Machine.View()
 	r, set := CopyReport{VolumeInfo: info, Members: []string{}, State: "stray"}, view.SetOf(id)
 	switch {
-	case node.SetIsRemoved(view, info.Column):
+	case h.Term.SetIsRemoved(view, info.Column):
 		r.State = state.Deleting.String()
 		return r
 	case set == nil || set.ID != info.Column.Set:

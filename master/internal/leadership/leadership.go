@@ -46,6 +46,7 @@ func (ls *Watcher) Run(ctx context.Context) {
 	gateway := ls.loadGateway()
 	jobs.Start(func() { ls.followFronts(ctx, gateway) })
 	jobs.Start(func() { ls.Extents.Keep(ctx) })
+	jobs.Start(func() { ls.node.KnownSets.Keep(ctx) })
 	ls.followLeadership(ctx)
 	watch.Wait()
 	jobs.Close()

@@ -56,16 +56,17 @@ type Commander interface {
 
 // A Node is what every master has, whether it leads or not.
 type Node struct {
-	Cfg     Config
-	Log     *slog.Logger
-	Clock   async.Clock
-	Now     func() time.Time // the clock by which servers expire: Clock.Now, unless the owner replaces it
-	Random  func() uint64    // for placement and the ids of codes: rand.Uint64, unless a simulator replaces it
-	Machine *state.Machine
-	Lineage *Lineage
-	Metrics Counters
-	Backups Backups
-	Clocks  Clocks
+	Cfg       Config
+	Log       *slog.Logger
+	Clock     async.Clock
+	Now       func() time.Time // the clock by which servers expire: Clock.Now, unless the owner replaces it
+	Random    func() uint64    // for placement and the ids of codes: rand.Uint64, unless a simulator replaces it
+	Machine   *state.Machine
+	Lineage   *Lineage
+	Metrics   Counters
+	Backups   Backups
+	Clocks    Clocks
+	KnownSets KnownSets
 	// Troubles logs the failures that requests and heartbeats meet again and again.
 	Troubles *outage.Set
 
@@ -84,6 +85,7 @@ func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
 	n := &Node{Cfg: cfg, Log: log, Clock: clock, Now: clock.Now, Random: rand.Uint64, Machine: state.New(), Troubles: outage.NewSet(log)}
 	n.Lineage, n.Backups.path = &Lineage{node: n}, filepath.Join(cfg.MetaDir, "backup.json")
 	n.Clocks = Clocks{Clock: trustedtime.New(), cfg: &n.Cfg, heard: map[string]heardClock{}}
+	n.KnownSets = KnownSets{node: n, has: map[uint64]bool{}}
 	return n
 }
 

@@ -60,7 +60,21 @@ func ColumnOf(s *state.Set, epoch uint64, phase wire.ColumnPhase) wire.Column {
 		Replication: s.Placement.Byte(), Phase: phase}
 }
 
-// SetIsRemoved reports whether the set of a column has had a record. Its data volumes may have outlived it, so the parity tells that.
-func SetIsRemoved(view *state.View, c wire.Column) bool {
-	return view.Removed(blob.VolumeID(c.First) + blob.VolumeID(c.Data))
+// SetIsRemoved reports whether the very set of a column has had a record. Its data volumes may have outlived it, so the parity tells that.
+func (n *Node) SetIsRemoved(view *state.View, c wire.Column) bool {
+	return view.Removed(blob.VolumeID(c.First)+blob.VolumeID(c.Data)) && n.KnownSets.Has(c.Set)
+}
+
+// SetIDsAreTaken reports whether the set of a column can't get a new record, because its volume ids are or were in use. A data column
+// may have become a volume of the same collection.
+func SetIDsAreTaken(view *state.View, info *wire.VolumeInfo) bool {
+	c := &info.Column
+	for position := range int(c.Data) + int(c.Parity) {
+		id, isParity := blob.VolumeID(c.First)+blob.VolumeID(position), position >= int(c.Data)
+		v, ok := view.Volume(id)
+		if view.SetOf(id) != nil || isParity && (ok || view.Removed(id)) || ok && v.Collection != info.Collection {
+			return true
+		}
+	}
+	return false
 }

@@ -58,8 +58,8 @@ func (d *decision) finishChange() error {
 	v := d.Volume
 	for i := range d.Orphans {
 		o := &d.Orphans[i]
-		if d.isLeftOver(o) && d.noteOn(o).Verdict == wire.OrphanAhead {
-			return fmt.Errorf("the copy on %s stays: %w", o.At.URL, ErrAhead)
+		if why := d.noteOn(o).whyKept(); why != nil && d.isLeftOver(o) {
+			return fmt.Errorf("the copy on %s stays: %w", o.At.URL, why)
 		}
 		layout, ok := RecordLayout(&o.Info)
 		if d.isLeftOver(o) && d.Owns(o) && !Newer(&o.Info, v) || ok && v.Matches(layout) && o.Info.CopyEpoch < v.Epoch && o.Info.CopyEpoch >= v.Change.Since {

@@ -14,9 +14,10 @@ import (
 
 var (
 	// ErrAhead says that a copy may be neither overwritten nor deleted.
-	ErrAhead  = fmt.Errorf("%w: the copy there has acknowledged writes that the volume lacks: volume.reclaim brings them back", node.ErrRefused)
-	errNeeded = errors.New("the volume may still need it")
-	errLags   = errors.New("is not in sync yet")
+	ErrAhead     = fmt.Errorf("%w: the copy there has acknowledged writes that the volume lacks: volume.reclaim brings them back", node.ErrRefused)
+	errUnrelated = fmt.Errorf("%w: the copy there has another log than the volume: weed export saves its blobs, and weed disk giveup deletes it", node.ErrRefused)
+	errNeeded    = errors.New("the volume may still need it")
+	errLags      = errors.New("is not in sync yet")
 )
 
 // mayDelete returns nil if a piece may be deleted now, or may be left out of its group if it is a member. Every step that removes a piece
@@ -46,8 +47,10 @@ func (d *decision) mayDeleteCopy(on *Server) error {
 		return nil // all that it has came from the primary
 	case o == nil || !d.Owns(o) || t.IsOpen() && on.Name != t.From:
 		return errNeeded
-	case d.noteOn(o).Verdict == wire.OrphanAhead:
-		return ErrAhead
+	case d.noteOn(o).GivenUp && d.noteOn(o).Of.extent == topology.ExtentOf(&o.Info):
+		keeps = 1 // it may block the only server that can take a missing copy
+	case d.noteOn(o).whyKept() != nil:
+		return d.noteOn(o).whyKept()
 	case d.IsReclaimed(o):
 		if Newer(&o.Info, d.Volume) { // it can't become a member
 			keeps = 1
@@ -119,6 +122,8 @@ func (d *decision) isSpareShard(p piece) bool {
 	switch {
 	case code.ID != 0 && c.count(intact) < code.Scheme.Data: // with more losses than it survives, any file may help the operator
 		return false
+	case p.code != code.ID && d.orphanNeeds(p.code):
+		return false
 	case p.code != code.ID:
 		// No member can begin to use such a code: a draft was never announced to a member, and all members have left a retired code's generation.
 		return d.settled() && d.all(func(m *Member) bool { return m.Code != p.code })
@@ -131,6 +136,14 @@ func (d *decision) isSpareShard(p piece) bool {
 	needless := c.count(intact) == len(c.conditions) || c.stuck && !p.on.Draining && !slices.Contains(code.Holders, p.on.Name)
 	// The duplicate of a shard that is to move may be about to be recorded.
 	return needless && c.conditions[p.number] == intact && (!c.leaves(p.number) || !c.mayTake(code, p.number, p.on))
+}
+
+// orphanNeeds reports whether an orphan replica reads from a code, and may have data that the volume lacks. Masters with other records
+// may have made that code.
+func (f *Facts) orphanNeeds(code uint64) bool {
+	return f.anyOrphan(func(o *topology.Stray) bool {
+		return o.Info.Code == code && f.noteOn(o).Verdict != wire.OrphanSuperseded
+	})
 }
 
 // deleteShards deletes duplicates, and the shards of retired codes, of lost drafts and of deleted volumes.

@@ -106,9 +106,10 @@ func (m *Memory) edit(name state.ServerID, change func(*Note)) {
 func (m *Memory) NoteFinding(name state.ServerID, found Finding) {
 	m.edit(name, func(n *Note) {
 		if n.Of.extent == found.Of.extent {
-			if found.Reclaimed = found.Reclaimed || n.Reclaimed; found.Verdict == "" && n.Verdict == wire.OrphanAhead {
-				found.Verdict = wire.OrphanAhead
+			if found.Reclaimed = found.Reclaimed || n.Reclaimed; found.Verdict == "" && n.whyKept() != nil {
+				found.Verdict = n.Verdict
 			}
+			found.GivenUp = (found.GivenUp || n.GivenUp) && found.isUnrelated()
 		}
 		if n.Finding = found; found.Reclaimed {
 			n.Verdict = wire.OrphanUnproven

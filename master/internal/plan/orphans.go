@@ -30,6 +30,26 @@ type Finding struct {
 	Followed bool
 	// Reclaimed says that an operator has had the volume take over the orphan's records.
 	Reclaimed bool
+	// Unmerged says that SeaweedFS has written the copy. Its copies never have the same bytes, so the primary merges them.
+	Unmerged bool
+	// GivenUp says that an operator lets the masters delete an unrelated copy.
+	GivenUp bool
+}
+
+func (n Finding) isUnrelated() bool { return n.Verdict == wire.OrphanUnrelated && !n.Unmerged }
+
+// IsLeftover reports whether a copy waits for an operator to give it up.
+func (n Finding) IsLeftover() bool { return n.isUnrelated() && !n.GivenUp }
+
+// whyKept returns an error if a copy has data that the volume lacks. Such a copy is never overwritten.
+func (n Finding) whyKept() error {
+	switch {
+	case n.Verdict == wire.OrphanAhead:
+		return ErrAhead
+	case n.isUnrelated():
+		return errUnrelated
+	}
+	return nil
 }
 
 // Compared is what a verdict depends on.
@@ -71,9 +91,9 @@ func (f *Facts) IsReclaimed(o *topology.Stray) bool {
 // mayReturn reports whether an orphan replica may be brought up to date. These may not:
 //   - a copy whose server has been silent since it was excluded: that server may be dead, and the volume would wait for it
 //   - a copy with a later epoch than the record: it knows more than the masters, which have lost their records
-//   - a copy with acknowledged records that the volume lacks: the primary would truncate them
+//   - a copy with acknowledged records that the volume lacks, or with another log: the primary would truncate them
 func (f *Facts) mayReturn(o *topology.Stray) bool {
-	return f.Owns(o) && !o.Silent && !Newer(&o.Info, f.Volume) && f.noteOn(o).Verdict != wire.OrphanAhead && !f.starves(o)
+	return f.Owns(o) && !o.Silent && !Newer(&o.Info, f.Volume) && f.noteOn(o).whyKept() == nil && !f.starves(o)
 }
 
 // mayFill is mayReturn for a volume that could as well get a new copy elsewhere.

@@ -27,10 +27,7 @@ type setDecision struct {
 func DecideSet(f *SetFacts) SetOutlook {
 	d := &setDecision{SetFacts: f}
 	switch {
-	case f.Set == nil && f.Removed:
-		for i := 0; i < len(f.Reports) && !f.Blind; i++ {
-			d.command(DiscardColumn, &f.Reports[i], wire.StepDiscard, wire.ColumnFormer, "deleting")
-		}
+	case f.Taken:
 	case f.Set == nil:
 		d.adopt()
 	case f.Set.State == state.Creating:
@@ -42,6 +39,9 @@ func DecideSet(f *SetFacts) SetOutlook {
 		if d.explain(); !d.updateColumns() && !f.Blind {
 			d.tend()
 		}
+	}
+	if !f.Blind && (f.Taken || f.Set != nil) {
+		d.settleUnrecorded()
 	}
 	return d.SetOutlook
 }
@@ -66,7 +66,7 @@ func (d *setDecision) adopt() {
 	c := d.Reports[0].Column
 	scheme := state.Scheme{Data: int(c.Data), Parity: int(c.Parity)}
 	columns := make([]state.Column, scheme.Shards())
-	for position, v := range d.Volumes { // the set was dissolving, and these volumes were found first
+	for position, v := range d.Volumes { // the set seems to have been dissolving: see isGuess
 		columns[position].Ordinary = v.Removed || v.Volume != nil && v.Volume.Collection == d.Reports[0].Collection
 	}
 	d.record(&state.Set{ID: c.Set, First: d.First, Collection: d.Reports[0].Collection, Placement: blob.PlacementFromByte(c.Replication),
@@ -74,11 +74,11 @@ func (d *setDecision) adopt() {
 }
 
 // abandon ends a creation that has failed, or that an earlier leader has begun. Such a set was never assigned, unless the records are older
-// than the columns.
+// than the columns. So at least one holder has to report.
 func (d *setDecision) abandon() {
 	if d.holdsFragments() {
 		d.record(d.Set.In(state.ReadOnly), "closing")
-	} else if !d.Blind {
+	} else if !d.Blind && d.count(func(i int) bool { return d.holder(i).Presence >= Unknown }) > 0 {
 		d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting a set that was not finished"})
 	}
 }
@@ -104,8 +104,11 @@ func (d *setDecision) updateColumns() (changed bool) {
 
 func (d *setDecision) updated(position int) state.Column {
 	c, own, rebuilt := d.Set.Columns[position], d.Recorded(position), d.rebuilt(position)
-	if c.Ordinary || d.hasUnknownVolume(position) {
-		return state.Column{Ordinary: true, Promised: c.Promised}
+	if c.Ordinary {
+		return c
+	}
+	if d.hasUnknownVolume(position) {
+		return state.Column{Ordinary: true, Promised: c.Promised, Checked: foundVolume}
 	}
 	for _, r := range append(d.formers(position), own) {
 		if r != nil && r.Column.Epoch > c.Promised { // a reopening, or masters with newer records, have given out that epoch

@@ -65,7 +65,7 @@ func (f *SetFacts) isRedundant(position int) bool {
 
 // standsAlone reports whether a data position needs nothing of its set any more.
 func (f *SetFacts) standsAlone(position int) bool {
-	return f.isOrdinary(position) && (f.volumeAt(position).Removed || f.Memory.verified[position] && f.isRedundant(position))
+	return f.isOrdinary(position) && !f.restsOnGuess() && (f.volumeAt(position).Removed || f.Memory.verified[position] && f.isRedundant(position))
 }
 
 // hasUnknownVolume reports whether masters with newer records have turned a column into a volume. Only complete twins are released, and
@@ -88,11 +88,17 @@ func (d *setDecision) dissolve() (taken func(position int) bool) {
 		return d.isOrdinary
 	}
 	d.Stage, d.Remembers = max(d.Stage, Queued), true
-	d.tendVolumes()
+	if d.restsOnGuess() {
+		d.keepGuessed()
+	} else {
+		d.tendVolumes()
+	}
 	b, position := Backlog{Kind: wire.WorkEncoding, Bytes: d.DataBytes()}, d.Set.Twins.Position
 	switch {
 	case d.tendTwins():
 		d.Stage = Twinned
+	case d.IsDissolved() && d.restsOnGuess():
+		b.Stuck = "the masters have no record of how its stripes became volumes: weed disk giveup deletes the old pieces"
 	case d.IsDissolved():
 		if d.count(d.standsAlone) == d.Set.Scheme.Data {
 			d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting the parity of dissolved stripes"})

@@ -19,7 +19,8 @@ type SetFacts struct {
 	*Cluster
 	First   blob.VolumeID
 	Set     *state.Set        // nil if there is no record
-	Removed bool              // there was a record
+	Taken   bool              // there is no record, and the volume ids are or were in use
+	Removed []uint64          // the random ids of the reported sets whose records were removed
 	Reports []topology.Column // of servers that are up
 	Memory  SetMemory
 	Claims  space.Claims // of all running jobs
@@ -38,6 +39,7 @@ type SetMemory struct {
 	twinned  *SetStep                // the TwinColumn that has succeeded, until its twins are on record
 	verified [erasure.MaxShards]bool // by position
 	Move     *Move                   // that the balance or an operator wants. Its number is a position
+	GivenUp  []uint64                // the random ids of the sets whose leftovers an operator has given up
 }
 
 // A comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.

@@ -11,7 +11,7 @@ import (
 // PlaceRestore says which data columns of a saved set a restore has to send, and where. It owns the facts and their cluster.
 func PlaceRestore(f *SetFacts, asked *wire.SetRestore) wire.RestoredSet {
 	switch {
-	case f.Set == nil && (f.Removed || len(f.Reports) > 0):
+	case f.Set == nil && len(f.Reports) > 0:
 		return wire.RestoredSet{Begun: true}
 	case f.Set == nil:
 		return wire.RestoredSet{Send: placeSaved(f, asked)}

@@ -100,8 +100,13 @@ func (w *setSim) survey() *Cluster {
 
 func (w *setSim) facts(c *Cluster, first blob.VolumeID) *SetFacts {
 	view := w.machine.View()
-	f := &SetFacts{Cluster: c, First: first, Set: view.SetOf(first), Removed: w.isRemoved(first), Reports: w.tree.Columns(first), Memory: w.memory[first]}
+	f := &SetFacts{Cluster: c, First: first, Set: view.SetOf(first), Taken: w.isRemoved(first), Reports: w.tree.Columns(first), Memory: w.memory[first]}
 	f.Volumes = w.volumeFacts(c, first)
+	if f.Set != nil { // no id is given out twice here, so the operator accepts each guess
+		f.Memory.GivenUp = []uint64{f.Set.ID}
+	} else if f.Taken && len(f.Reports) > 0 {
+		f.Removed = []uint64{f.Reports[0].Column.Set}
+	}
 	f.Twinning = slices.ContainsFunc(w.running, func(s *simSetStep) bool { return s.facts.First == first && s.Action == TwinColumn })
 	for i := 0; i < len(f.Reports) && w.bug == returnsGoUnnoticed; i++ {
 		if r := &f.Reports[i]; f.Set != nil {

@@ -87,11 +87,12 @@ func orderFor(r *topology.Column, step wire.ColumnStep, phase wire.ColumnPhase) 
 
 // SetOutlook is the result of a decision on a set.
 type SetOutlook struct {
-	Steps   []SetStep // each is safe now
-	Backlog []Backlog
-	Margin  int // disks that may still be lost; negative if some stripes can't be read
-	Missing int // columns that are not there, or have gaps
-	Trouble wire.Diagnosis
+	Steps     []SetStep // each is safe now
+	Backlog   []Backlog
+	Margin    int // disks that may still be lost; negative if some stripes can't be read
+	Missing   int // columns that are not there, or have gaps
+	Trouble   wire.Diagnosis
+	Leftovers []wire.Leftover
 	// Unchecked says that a column has come back, and has not been compared yet. Remembers says that the set's memory is still needed.
 	Unchecked, Remembers bool
 	Stage                Stage
@@ -101,5 +102,5 @@ type SetOutlook struct {
 
 // IsAtRest reports whether the set needs no attention until something changes.
 func (o *SetOutlook) IsAtRest() bool {
-	return len(o.Steps)+len(o.Backlog)+o.Missing == 0 && !o.Unchecked && !o.Remembers
+	return len(o.Steps)+len(o.Backlog)+len(o.Leftovers)+o.Missing == 0 && !o.Unchecked && !o.Remembers
 }

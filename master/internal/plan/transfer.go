@@ -164,8 +164,8 @@ func (d *decision) bring(t *Transfer) {
 		d.add(Step{Action: CreateCopy, Server: t.To})
 	case !d.isUnfinished() && !t.Compared:
 		d.add(Step{Action: Compare, Server: t.To})
-	case d.noteOn(o).Verdict == wire.OrphanAhead:
-		withdraw(ErrAhead)
+	case d.noteOn(o).whyKept() != nil:
+		withdraw(d.noteOn(o).whyKept())
 	default:
 		d.command(wire.ChangeCopies{Add: string(t.To), Compare: !t.Made && NeverMember(&o.Info), Coded: o.Info.Code != 0})
 	}
@@ -185,7 +185,7 @@ func (d *decision) isNeedless(t *Transfer) bool {
 	case t.Repairs() && !d.lacksMember(), t.yields() && !up, t.Made && d.returning() != nil:
 		return true
 	case t.Why == ForReturn: // waiting for a server that is down again would block the repair
-		return o == nil || d.Deserted || d.noteOn(o).Verdict == wire.OrphanAhead
+		return o == nil || d.Deserted || d.noteOn(o).whyKept() != nil
 	case t.Why == forAdopt:
 		return up && o == nil
 	case t.Why == forChange:

@@ -1,8 +1,10 @@
 package redundancy
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"weed/client"
@@ -32,7 +34,14 @@ func (c *Controller) compare(f *plan.Facts, o *topology.Stray) error {
 		ctx, cancel := t.Clock.WithTimeout(t.Ctx, o.At.URL, questionTimeout)
 		defer cancel()
 		var own wire.ReplicationStatus
-		if t.Client.GetJSON(ctx, o.At.URL, fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, f.ID), &own) != nil && found.Verdict != wire.OrphanAhead {
+		failure := t.Client.GetJSON(ctx, o.At.URL, fmt.Sprintf("%s?volumeId=%d", wire.PathReplicationStatus, f.ID), &own)
+		if found.Verdict == wire.OrphanUnrelated {
+			if failure == nil {
+				found.Unmerged, failure = c.isUnmerged(ctx, o)
+			}
+			err = failure // a transfer must not go on without this verdict
+		}
+		if failure != nil && found.Verdict != wire.OrphanAhead {
 			found.Verdict = "" // so the question is repeated
 		}
 		found.Followed = own.Followed
@@ -50,6 +59,15 @@ func (c *Controller) compare(f *plan.Facts, o *topology.Stray) error {
 	return nil
 }
 
+// isUnmerged asks for the records beyond the end of a copy. Its server lists them only for an unmerged copy from SeaweedFS.
+func (c *Controller) isUnmerged(ctx context.Context, o *topology.Stray) (bool, error) {
+	err := c.term.Client.GetJSON(ctx, o.At.URL, fmt.Sprintf("%s?volumeId=%d&offset=%d", wire.PathVolumeUnmerged, o.Info.ID, int64(math.MaxInt64/2)), nil)
+	if errors.Is(err, client.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
 // with returns the servers whose orphan replicas have a verdict, in order.
 func (u *unit) with(verdict wire.OrphanVerdict) (servers []state.ServerID) {
 	for server, n := range u.memory.Notes {
@@ -61,9 +79,9 @@ func (u *unit) with(verdict wire.OrphanVerdict) (servers []state.ServerID) {
 	return servers
 }
 
-// VerdictOf returns what the orphan replica on a server holds, "" if that is not known.
-func (c *Controller) VerdictOf(id blob.VolumeID, server state.ServerID) wire.OrphanVerdict {
-	return c.peek(id).memory.Notes[server].Verdict
+// FindingOn returns what the orphan replica on a server holds. It is zero if that is not known.
+func (c *Controller) FindingOn(id blob.VolumeID, server state.ServerID) plan.Finding {
+	return c.peek(id).memory.Notes[server].Finding
 }
 
 // Ahead returns the servers with orphan replicas that have records which a volume lacks.

@@ -17,7 +17,7 @@ import (
 // take takes a step for a set, and then fetches the report that shows its effect. It returns the status of the last order.
 func (s *Sets) take(f *plan.SetFacts, step *plan.SetStep) (status wire.ColumnStatus, err error) {
 	t := s.c.term
-	if err = s.c.leads(); err == nil && step.Action == plan.DiscardColumn && f.Set != nil {
+	if err = s.c.leads(); err == nil && step.Action == plan.DiscardColumn && !slices.Contains(f.Removed, step.Orders[0].Column.Set) {
 		err = s.confirm(f, step)
 	}
 	if err == nil && step.Record != nil {
@@ -44,7 +44,7 @@ func (s *Sets) take(f *plan.SetFacts, step *plan.SetStep) (status wire.ColumnSta
 	}
 	switch {
 	case err != nil:
-	case f.Removed:
+	case f.Taken:
 		t.Records.Sync(f.First + blob.VolumeID(step.Position)) // the topology forgets the column's length
 	case f.Set == nil, step.Action == plan.RebuildColumn, step.Action == plan.DiscardColumn, step.Action == plan.RemoveSet:
 		t.Log.Info("stripes of large objects", "volume", uint32(f.First), "step", step.Doing)
@@ -114,6 +114,7 @@ func (s *Sets) write(set *state.Set) (*state.Set, error) {
 // remove removes the record of a set. The rounds then delete its columns, also those that come back later.
 func (s *Sets) remove(set *state.Set) error {
 	defer s.news.add(set.First)
+	s.c.term.KnownSets.Note(set) // it may be younger than a heartbeat interval
 	_, err := node.Propose(s.c.term.Ctx, s.c.term.Store, state.RemoveSet(set))
 	return err
 }

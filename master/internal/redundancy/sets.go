@@ -54,7 +54,12 @@ func (s *Sets) gather(servers *plan.Cluster, first blob.VolumeID) *plan.SetFacts
 	case f.Set != nil:
 		s.gatherVolumes(f, view, f.Set.Scheme.Data)
 	case len(f.Reports) > 0:
-		f.Removed = node.SetIsRemoved(view, f.Reports[0].Column)
+		f.Taken = node.SetIDsAreTaken(view, &f.Reports[0].VolumeInfo)
+		for i := range f.Reports {
+			if c := f.Reports[i].Column; t.SetIsRemoved(view, c) {
+				f.Removed = append(f.Removed, c.Set)
+			}
+		}
 		s.gatherVolumes(f, view, int(f.Reports[0].Column.Data))
 	}
 	return f
