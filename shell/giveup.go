@@ -17,7 +17,8 @@ var giveUpCommands = []Spec{{
 	Name: "disk.giveup", Short: "After a loss, name the data that can't be read, and give it up.",
 	Long: "Use it only if the missing disks or servers are gone for ever. It lists the files and objects, and asks before it changes anything.\n" +
 		"Then it gives up the failed disks, the volumes without a copy, and the blobs with too few shards or with damage in every copy.\n" +
-		"The names stay, and their reads fail, until you upload them again or delete them.",
+		"The names stay, and their reads fail, until you upload them again or delete them.\n" +
+		"If nothing is lost, it deletes the leftovers: data on the disks that the masters' records do not explain.",
 	Example: "disk.giveup", New: func() Command { return new(giveUp) },
 }}
 
@@ -60,8 +61,12 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 	if err := c.damage.find(ctx, e, &s, c.volumes); err != nil {
 		return err
 	}
+	c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return isLeftoverColumn(&v, s.overview) })
 	up := countColumns(c.volumes)
 	if c.volumes = slices.DeleteFunc(c.volumes, func(v client.Volume) bool { return !up.isLost(&v) && !c.damage.has(v.ID) }); len(c.volumes) == 0 {
+		if len(s.overview.Leftovers) > 0 {
+			return c.giveUpLeftovers(ctx, e, &s)
+		}
 		if len(c.damage.unchecked) > 0 {
 			return fmt.Errorf("nothing was given up, but blobs may be lost. %s", c.damage.unchecked[0])
 		}
@@ -95,12 +100,13 @@ func (c *giveUp) ofShards(ctx context.Context, e *Env, v *client.Volume) *erasur
 	return command
 }
 
-// plan prints the names of what is lost, and returns the question.
-func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
-	names, unnamed := 0, slices.Clone(c.damage.blobs)
+// printLost prints the names of what can't be read, and counts the files and objects. partial says that some were not checked.
+func (c *giveUp) printLost(ctx context.Context, e *Env, s *survey) (names int, partial bool, _ error) {
+	unnamed := slices.Clone(c.damage.blobs)
 	opts := filer.VerifyOptions{Unreadable: strings.Join(unnamed[:min(len(unnamed), maxNamedBlobs)], " ")}
 	_, err := verifyNames(ctx, e, s, opts, func(event *filer.VerifyEvent) (err error) {
 		if event.Failure != "" {
+			partial = true
 			_, err = fmt.Fprintln(e.Err, event.Failure)
 		} else if event.Dangling != nil {
 			names++
@@ -110,10 +116,19 @@ func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 		return err
 	})
 	if err != nil {
-		return "", fmt.Errorf("nothing was given up, because the lost files and objects can't be listed: %w", explain(err))
+		return 0, false, fmt.Errorf("nothing was given up, because the lost files and objects can't be listed: %w", explain(err))
 	}
 	for _, fid := range unnamed {
 		fmt.Fprintln(e.Out, "the blob", fid)
+	}
+	return names, partial, nil
+}
+
+// plan prints the names of what is lost, and returns the question.
+func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
+	names, _, err := c.printLost(ctx, e, s)
+	if err != nil {
+		return "", err
 	}
 	var ids, buckets []string
 	for i := range c.volumes {

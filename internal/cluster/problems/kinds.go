@@ -84,6 +84,7 @@ const (
 	DiskUnused          Kind = "disk_unused"
 	SurviveFlag         Kind = "survive_flag"
 	ReplicationChanging Kind = "replication_changing"
+	Leftovers           Kind = "leftovers"
 	Orphans             Kind = "orphans"
 	MarginsUnknown      Kind = "margins_unknown"
 	MirrorsUnknown      Kind = "mirrors_unknown"

@@ -167,6 +167,7 @@ var faults = map[Kind]func(*store){
 	DiskUnused:          withDisk(wire.Disk{Unused: "it is too small"}),
 	SurviveFlag:         func(s *store) { s.Survive = wire.Survive{Losses: 2, Flag: 1} },
 	ReplicationChanging: func(s *store) { s.Changing = 2 },
+	Leftovers:           func(s *store) { s.Leftovers = []wire.Leftover{{Volume: 7, Set: 9, Bytes: 1 << 30}} },
 	Orphans:             func(s *store) { s.Orphans = 2 },
 	MarginsUnknown:      withNote(MarginsUnknown),
 	MirrorsUnknown:      withNote(MirrorsUnknown),

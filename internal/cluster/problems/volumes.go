@@ -26,10 +26,24 @@ func ofVolumes(o *wire.Overview) []Problem {
 	if o.Unstriped != "" {
 		all = append(all, New(WritesUnstriped, Fields{"reason": o.Unstriped}))
 	}
+	if len(o.Leftovers) > 0 {
+		all = append(all, ofLeftovers(o.Leftovers))
+	}
 	if o.Orphans > 0 {
 		all = append(all, New(Orphans, Fields{"orphans": amount.Of(o.Orphans, "orphan replica")}))
 	}
 	return all
+}
+
+func ofLeftovers(leftovers []wire.Leftover) Problem {
+	var bytes uint64
+	var ids []uint32
+	for _, l := range leftovers {
+		bytes, ids = bytes+l.Bytes, append(ids, l.Volume)
+	}
+	p, ids := New(Leftovers, Fields{"size": amount.Bytes(bytes)}), slices.Compact(ids)
+	p.Volumes = ids[:min(len(ids), maxVolumes)]
+	return p
 }
 
 func hasLoss(s wire.ServerOverview) bool {
