@@ -191,7 +191,7 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		return errors.Join(err, ln.Close())
 	}
 	defer s.disks.Load().Close()
-	s.beat.Lines() // reads the pin, which each request of this server names
+	s.beat.Prepare()
 	s.once.Do(func() { s.addr = ln.Addr(); close(s.ready) })
 	level := slog.LevelInfo
 	if s.cfg.Disk { // the master logs the server of each disk when it joins

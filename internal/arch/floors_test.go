@@ -47,7 +47,7 @@ var floors = []floor{
 	{packages: "internal/meta/format", may: []string{"filer/store", "internal/meta/kv", "internal/meta/kv/raw"}, tests: []string{"filer/store/storetest", "internal/meta/..."}},
 	{packages: "internal/meta/lease", may: []string{"filer/store", "internal/task/pause"}},
 	{packages: "internal/meta/capability", may: []string{"filer/store", "internal/meta/fence", "internal/meta/format", "internal/meta/kv/raw"}, tests: []string{"internal/meta/forward"}},
-	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
+	{packages: "internal/meta/forward", may: []string{"filer/store", "internal/cluster/clusterid", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	{packages: "internal/meta/group", may: []string{"filer/store", "raftstore", "internal/..."}, tests: []string{"filer/store/storetest/...", "filer/objects/..."}},
 	// A migration sees only the contracts of stores.
 	{packages: "internal/meta/unready", may: []string{"filer/store", "internal/text/plaintext", "internal/wire"}},

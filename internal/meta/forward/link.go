@@ -88,6 +88,7 @@ type link struct {
 	serving *semaphore.Weighted
 	group   sync.WaitGroup
 	theirs  atomic.Pointer[abilities] // nil until the first status
+	met     chan struct{}             // gets one token, when theirs is first set
 
 	mu      sync.Mutex
 	lastID  uint32
@@ -96,7 +97,7 @@ type link struct {
 
 func newLink(ctx context.Context, conn net.Conn, e end) *link {
 	l := &link{end: e, conn: conn, out: make(chan frame, 64), work: make(chan frame), serving: semaphore.NewWeighted(servingBytes),
-		pending: map[uint32]chan []byte{}}
+		pending: map[uint32]chan []byte{}, met: make(chan struct{}, 1)}
 	l.life, l.stop = context.WithCancelCause(ctx)
 	return l
 }
@@ -185,6 +186,7 @@ func (l *link) sendStatus() {
 		select {
 		case <-pause.Tick(statusEvery):
 		case <-changed:
+		case <-l.met:
 		case <-l.life.Done():
 		}
 	}
@@ -245,7 +247,12 @@ func (l *link) dispatch(f frame) error {
 	switch f.kind {
 	case frameStatus:
 		theirs := f.abilities()
-		l.theirs.Store(&theirs)
+		if l.theirs.Swap(&theirs) == nil {
+			l.met <- struct{}{}
+		}
+		if f.version < l.version() {
+			return nil // it lacks the newer fields, such as the store. The other end sends those when it has heard this end
+		}
 		return l.hear(f.version, f.payload)
 	case frameReply:
 		if reply := l.take(f.id); reply != nil {

@@ -95,13 +95,13 @@ func TestTrialBesideVolumeServersOfRelease070(t *testing.T) {
 }
 
 func trialAtTheOnlyMaster(t *testing.T, volumeProgram []string) {
-	p, m, volumes := withVolumeServers(t, volumeProgram, "-master.erasure=2+1")
+	p, m, volumes := withVolumeServers(t, volumeProgram, "-erasure=2+1")
 	c, large := p.cluster, noise(3<<20)
 	testcluster.WaitFor(t, "there are stripes", func() error {
 		if err := s3Do(m.s3, http.MethodPut, "/photos/striped", large).Want(http.StatusOK); err != nil {
 			return err
 		}
-		if list, _ := c.shell(m, "volume.list"); !strings.Contains(list, "column") {
+		if list, _ := c.shell(m, "volume.list"); !strings.Contains(list, "stripes 2+1") {
 			return fmt.Errorf("no column in %s", list)
 		}
 		return nil
@@ -155,7 +155,7 @@ func TestTrialAtTheAddressOfOneMachine(t *testing.T) {
 	key := regexp.MustCompile(`(?s)KEY_ID=(\w+).*ACCESS_KEY='?([^\s']+)`).FindStringSubmatch(tool("key", "create", "app", "-bucket=photos"))
 	p := newBackupPage(t, c)
 	p.want(0, "", backUpAll, c.toolFlags(m)...)
-	tool("key", "delete", key[1])
+	tool("key", "delete", "-yes", key[1])
 	stopped.Term()
 	trial := *stopped
 	trial.dir = filepath.Join(t.TempDir(), "trial")

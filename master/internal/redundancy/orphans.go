@@ -30,6 +30,9 @@ func (c *Controller) compare(f *plan.Facts, o *topology.Stray) error {
 	t, server := c.term, state.ServerID(o.At.Name)
 	status, err := c.ask(f, o, false)
 	found := plan.Finding{Of: f.StateOf(o), At: t.Now(), Verdict: status.Verdict}
+	if open := &f.Memory.Transfer; found.Verdict == wire.OrphanUnrelated && open.Made && open.To == server {
+		found.Verdict = wire.OrphanUnproven // this copy was created empty, and differs only where the primary is damaged
+	}
 	if plan.NeverMember(&o.Info) {
 		ctx, cancel := t.Clock.WithTimeout(t.Ctx, o.At.URL, questionTimeout)
 		defer cancel()

@@ -101,9 +101,15 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 	c.generation = own.Origin
 	if !(sure && ours) && own.Origin == theirs.Origin {
 		// The histories may be alike by chance, or be missing. The bytes decide.
-		if sure, err = sameBefore(v, records, offset-own.Origin.Skipped); err != nil {
+		end, isNewCopy := offset-own.Origin.Skipped, sure && theirs.Cluster == ""
+		sure, err = sameBefore(v, records, end)
+		isRelated := sure
+		if err == nil && !sure && isNewCopy { // it has marks where this copy is damaged, and that may be at the end
+			isRelated, err = sameBefore(v, records, min(end, replication.LogStart+sampleBytes))
+		}
+		if err != nil {
 			return c, nil //nolint:nilerr // a copy that can't be read has no verdict, and may still be repaired by its primary
-		} else if !sure {
+		} else if !isRelated {
 			return comparison{verdict: wire.OrphanUnrelated}, nil
 		}
 	}

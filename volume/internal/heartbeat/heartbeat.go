@@ -94,7 +94,7 @@ func (h *Reporter) Reset() {
 	*h = Reporter{
 		cfg: h.cfg, node: h.node, reporting: h.reporting, addScrub: h.addScrub,
 		cluster:   membership{node: h.node, masters: h.cfg.Masters, pin: h.cfg.Pin},
-		door:      newDoor(),
+		door:      new(door),
 		away:      outage.New(h.node.Log, outage.Grace, "no master accepts this server", "a master accepts this server"),
 		wake:      make(chan struct{}, 1),
 		report:    report.New(h.cfg.Masters, h.cfg.Pulse),

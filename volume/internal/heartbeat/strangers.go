@@ -20,16 +20,17 @@ const firstWordTime = time.Second
 // A door decides on the requests that name no store. If the masters of another store have the addresses of this server's masters,
 // their clients may come here, with file ids that mean other blobs.
 type door struct {
-	firstWord chan struct{} // closed when the first heartbeat has ended
-	spoken    func()        // closes firstWord
+	firstWord sync.WaitGroup // from Prepare until the first heartbeat has ended
+	spoken    func()         // ends firstWord
 	refusal   atomic.Pointer[string]
 	heardOwn  bool // a master of the own store has responded since the last refusal; owned by Run
 }
 
-func newDoor() *door {
-	d := &door{firstWord: make(chan struct{})}
-	d.spoken = sync.OnceFunc(func() { close(d.firstWord) })
-	return d
+// Prepare comes before Run, and before any request. It reads the pin, which each request of this server names.
+func (h *Reporter) Prepare() {
+	h.cluster.cluster()
+	h.door.firstWord.Add(1)
+	h.door.spoken = sync.OnceFunc(h.door.firstWord.Done)
 }
 
 // meetOwn notes a response of a master of the server's store.
@@ -48,11 +49,7 @@ func (d *door) meetStranger(refusal string) {
 
 // Estranged returns why the server refuses requests for blobs that name no store, or nil if it serves them.
 func (h *Reporter) Estranged() *string {
-	select {
-	case <-h.door.firstWord: // without the channel's lock
-	default:
-		<-h.door.firstWord
-	}
+	h.door.firstWord.Wait()
 	return h.door.refusal.Load()
 }
 
