@@ -89,6 +89,15 @@ type pair struct {
 	list     bool    // the next ask lists the claims
 	promised Instant // until when what was promised to the other holds
 	released uint64  // life of the other that has ended
+	lifeSeq  uint64  // seq when life was last raised
+}
+
+// hear notes a life of the other server.
+func (p *pair) hear(life uint64) {
+	if life > p.life.Load() {
+		p.life.Store(life)
+		p.lifeSeq = p.seq
+	}
 }
 
 type ask struct {
@@ -162,7 +171,7 @@ func (l *Leases) alive(s Server, life uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := l.pair(s)
-	p.life.Store(max(life, p.life.Load()))
+	p.hear(life)
 	if life > p.released {
 		p.gone.Store(false)
 	}
@@ -253,7 +262,7 @@ func (l *Leases) Receive(from Server, m LeaseMessage, now Instant, uncovered fun
 	if m.Life < p.life.Load() && m.Kind != LeaseAnswer {
 		return nil // it has restarted since, and may have been promised something
 	}
-	p.life.Store(max(m.Life, p.life.Load()))
+	p.hear(m.Life)
 	switch m.Kind {
 	case LeaseAsk:
 		if m.Life > p.released {
@@ -274,6 +283,13 @@ func (l *Leases) Receive(from Server, m LeaseMessage, now Instant, uncovered fun
 		asked := p.asked[m.Seq%uint64(len(p.asked))]
 		if asked.seq != m.Seq || m.Seq == 0 {
 			return nil // older than the last few, or to an earlier life
+		}
+		if m.Life < p.life.Load() && m.Seq > p.lifeSeq {
+			// A life that has ended can't answer an ask that was made after the next life began. So the higher life was another directory,
+			// which used this name until the masters gave it its own. Asks go to the address on record, so the owner is who answers.
+			p.life.Store(m.Life)
+			p.lifeSeq, p.released = p.seq, min(p.released, m.Life-1)
+			p.gone.Store(false)
 		}
 		if !m.Granted {
 			p.list = true

@@ -148,3 +148,23 @@ func TestLeaseFarewell(t *testing.T) {
 		t.Error("a farewell that comes late takes back what the next life was promised")
 	}
 }
+
+// Another directory has used b's name with a higher life, and has stopped. b must get promises again, but not for a late answer.
+func TestLeaseAfterAnotherDirectoryUsedTheName(t *testing.T) {
+	p := newLeasePair(t)
+	p.a.claim(1, 1, "b")
+	p.b.claim(1, 1, "a")
+	p.now = time.Second
+	late := p.b.Receive("a", p.a.Tick(p.now)[0].Message, time.Hour, nil)[0].Message
+	p.a.Receive("b", LeaseMessage{Kind: LeaseRelease, Life: 1 << 30}, p.now, nil)
+	isAnswered := func() bool {
+		return len(p.a.Receive("b", LeaseMessage{Kind: LeaseAsk, Life: p.b.life}, p.now, nil)) > 0
+	}
+	if p.a.Receive("b", late, p.now, nil); isAnswered() {
+		t.Fatal("a late answer has revived a life that may have ended")
+	}
+	p.now += leaseOfTest
+	if p.ask(); !isAnswered() || !p.a.with("b").covers(0, p.now, p.a.times) {
+		t.Fatal("the owner of the name is still ignored")
+	}
+}
