@@ -341,6 +341,9 @@ func (c *volumeForget) Run(ctx context.Context, e *Env) error {
 	if err := c.obtain(ctx, e, fmt.Sprintf("The blobs of volume %d are lost, even if its disk comes back", c.id)); err != nil {
 		return err
 	}
+	if err := e.checkNoLocksAway(ctx, c.id); err != nil {
+		return err
+	}
 	if err := e.Client.ForgetVolume(ctx, c.id); err != nil {
 		return explain(err)
 	}

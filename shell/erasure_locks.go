@@ -115,7 +115,23 @@ func (c *erasureGiveUp) checkLost(ctx context.Context, e *Env, v *client.Volume,
 	return errMayComeBack(silent)
 }
 
+// checkNoLocksAway refuses to forget a volume whose locked versions may come back with a server, also after server.giveup.
+func (e *Env) checkNoLocksAway(ctx context.Context, id uint32) error {
+	servers, err := e.Client.AllServers(ctx)
+	if err != nil || !slices.ContainsFunc(servers, func(s client.Server) bool { return s.Down }) {
+		return err
+	}
+	if locks := e.locksIn(ctx, id); locks.mayExist() {
+		return fmt.Errorf("volume %d may hold locked versions, and a volume server is down: start it, or use disk.giveup with -lost", id)
+	}
+	return nil
+}
+
 func errMayComeBack(silent []string) error {
+	list := strings.Join(silent, ",")
+	if strings.Contains(list, " ") { // a server without an address
+		list = "'" + list + "'"
+	}
 	return fmt.Errorf("nothing was deleted, because that could destroy locked versions that come back with the servers that are down. "+
-		"Start these servers. Only if they are lost permanently, add -lost=%s", strings.Join(silent, ","))
+		"Start these servers. Only if they are lost permanently, add -lost=%s", list)
 }

@@ -136,7 +136,7 @@ func (c *giveUp) plan(ctx context.Context, e *Env, s *survey) (string, error) {
 		ids = append(ids, fmt.Sprint(v.ID))
 		locks := e.locksIn(ctx, v.ID)
 		switch {
-		case c.damage.has(v.ID) && locks.mayExist():
+		case (c.damage.has(v.ID) || copiesOf(v) == 0) && locks.mayExist(): // after server.giveup, the masters no longer wait for a server
 			err = checkDownServers(ctx, e, s, c.lost)
 		case lacksShards(v) && copiesOf(v) > 0:
 			err = c.ofShards(ctx, e, v).checkLost(ctx, e, v, &locks)

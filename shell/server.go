@@ -25,7 +25,8 @@ var serverCommands = []Spec{
 	{
 		Name: "server.giveup", Args: "server", Short: "Stop waiting for a volume server that is permanently lost.",
 		Long: "Masters that have lost their records wait for all volume servers that others remember. Until then, a volume is not served\n" +
-			"if its newest copy may be on a missing server. If you give up a server, data that exists only there is lost.",
+			"if its newest copy may be on a missing server. If you give up a server, data that exists only there is lost.\n" +
+			"Any other server that is down can be given up too, so that disk.giveup no longer waits for it. Name it as server.list does.",
 		Example: "server.giveup 127.0.0.1:8083", Complete: completeServers,
 		New: func() Command { return new(serverGiveUp) },
 	},
@@ -67,6 +68,9 @@ func (c *serverGiveUp) Flags(f *Flags) {
 }
 
 func (c *serverGiveUp) Check(args []string) (err error) {
+	if len(args) == 2 && args[0] == "once" { // as server.list shows a server that has no address
+		args = []string{strings.Join(args, " ")}
+	}
 	c.server, err = oneArg(args, "the host:port of a server is")
 	return err
 }
@@ -146,8 +150,8 @@ func stateOfServer(s *client.Server) string {
 // findServer returns the address by which the masters know a volume server that somebody has typed as localhost:8080. One
 // that they do not hear of stays as it was typed: they say what is wrong with it.
 func (e *Env) findServer(ctx context.Context, typed string) (string, error) {
-	if typed == "" {
-		return "", nil
+	if typed == "" || strings.HasPrefix(typed, "once ") {
+		return typed, nil
 	}
 	if _, _, err := net.SplitHostPort(typed); err != nil {
 		return "", fmt.Errorf("%q is not the host:port of a server: server.list lists them", typed)
