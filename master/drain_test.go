@@ -63,18 +63,16 @@ func TestDrainOutlivesARestart(t *testing.T) {
 	f.assign("?dataNode=" + a.url)
 }
 
-// With -disks, a new disk may get the port of a disk that was drained and removed, and so its name.
+// With -disks, a new disk may get the port of a disk that was drained and removed.
 func TestNewDiskDoesNotInheritADrain(t *testing.T) {
 	f := start(t, nil)
 	d := f.machine("a", 1, 0)[0]
 	f.post("/server/drain?server="+d.url).want(t, 200, `"draining":true`)
-	restart := func(identity string, peers uint64) {
-		d.locked(func() { d.hb.Identity, d.hb.Fellows, d.hb.Incarnation = identity, peers, d.hb.Incarnation+1 })
-		d.beat(true)
-	}
-	restart(d.hb.Identity, d.beat(false).Fellows.Hash)
+	peers := d.beat(false).Fellows.Hash
+	d.locked(func() { d.hb.Fellows, d.hb.Incarnation = peers, d.hb.Incarnation+1 })
+	d.beat(true)
 	f.get("/dir/assign").want(t, 404, "No free volumes left!")
-	restart("new", 0)
+	d.replaceDisk("new")
 	f.assign("?dataNode=" + d.url)
 }
 

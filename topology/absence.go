@@ -16,11 +16,15 @@ type Absence struct {
 	Held    []blob.VolumeID // what it had copies of, strays included
 	// seen is when it was heard of last; zero for one that said goodbye.
 	seen time.Time
+	// address is where it was. replaced says that a server without volumes has first reported from there since.
+	address  string
+	replaced bool
 }
 
 // lose takes out a server that has said goodbye, has fallen silent, or whose address another one has.
 func (t *Tree) lose(now time.Time, n *node, goodbye bool) {
 	a := Absence{Since: now, Earlier: !n.heard, Held: slices.AppendSeq(slices.Collect(maps.Keys(n.volumes)), maps.Keys(n.strays))}
+	a.address = n.at.URL
 	if !goodbye {
 		a.seen = n.seen
 		if n.heard {
@@ -31,6 +35,16 @@ func (t *Tree) lose(now time.Time, n *node, goodbye bool) {
 	t.absent[n.at.Name] = a
 }
 
+// replaceAt notes that a new, empty server stands in for the absent servers of an address.
+func (t *Tree) replaceAt(address string) {
+	for server, a := range t.absent {
+		if a.address == address {
+			a.replaced = true
+			t.absent[server] = a
+		}
+	}
+}
+
 // AbsenceOf returns since when a server is away; false for one that is here, and for one that never was.
 func (t *Tree) AbsenceOf(server string) (Absence, bool) {
 	t.mu.RLock()
@@ -39,12 +53,12 @@ func (t *Tree) AbsenceOf(server string) (Absence, bool) {
 	return a, ok
 }
 
-// AnyAbsent reports whether a server has gone away that was not being drained.
+// AnyAbsent reports whether a server has gone away that was not being drained, and was not replaced.
 func (t *Tree) AnyAbsent() bool {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for server := range t.absent {
-		if !t.draining[server] {
+	for server, a := range t.absent {
+		if !t.draining[server] && !a.replaced {
 			return true
 		}
 	}

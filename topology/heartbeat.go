@@ -97,6 +97,9 @@ func (t *Tree) Heartbeat(now time.Time, hb *wire.Heartbeat) (Outcome, error) {
 	}
 	if n == nil {
 		n = t.attach(now, &at)
+		if hb.Fellows == 0 && len(hb.Volumes) == 0 {
+			t.replaceAt(at.URL)
+		}
 	}
 	n.incarnation, n.sequence, n.seen, n.max = hb.Incarnation, hb.Sequence, now, min(hb.Max, MaxSlots)
 	n.heard, n.reborn, n.blocked = true, !same, max(hb.Blocked, 0)

@@ -61,7 +61,11 @@ func (at codedVolume) whole(data, parity int) error {
 		if len(shards) > 1 || s.Damaged || s.Data != data || s.Parity != parity || code != 0 && s.Code != code || holders[s.Number] != "" {
 			return fmt.Errorf("%s has the shards %+v", v.Addr, shards)
 		}
-		code, holders[s.Number] = s.Code, v.Addr
+		var who wire.ServerIdentity // after a replacement, its name is not its address
+		if err := json.Unmarshal(testcluster.Do(http.MethodGet, v.URL(wire.PathIdentity), "").Body, &who); err != nil {
+			return fmt.Errorf("%s: %w", v.Addr, err)
+		}
+		code, holders[s.Number] = s.Code, who.Name
 	}
 	if len(at.copies) != parity+1 || slices.Contains(holders, "") {
 		return fmt.Errorf("%d copies, and shards on %q", len(at.copies), holders)

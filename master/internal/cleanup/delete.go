@@ -116,7 +116,7 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 	}
 	left := 0
 	for _, member := range v.Members {
-		if cl.Gone.has(id, member) {
+		if cl.Gone.has(id, member) || cl.term.LossOf(member) != node.NotLost { // if a lost server returns, DeleteLeftovers finds its copy
 			continue
 		}
 		server := string(member)
@@ -166,7 +166,7 @@ func (cl *Controller) SettleOrphans() {
 		whole, open, heard := true, false, false
 		used := slices.ContainsFunc(cl.term.Tree.Strays(id), func(s topology.Stray) bool { return s.Info.SizeBytes > emptyLogBytes })
 		for _, member := range v.Members {
-			p := cl.term.Tree.Presence(id, string(member))
+			p := cl.term.Presence(id, member)
 			// A crash may have left the files of a copy without its membership. If that is so for all copies, none of them ever leads.
 			isUnfinished := len(v.Members) > 1 && !p.InSync && p.SizeBytes <= emptyLogBytes
 			whole = whole && p.Heard && p.Holds && !isUnfinished

@@ -33,10 +33,10 @@ func (cl *Controller) Forget(v *state.Volume) error {
 func (cl *Controller) whyNotLost(v *state.Volume) error {
 	t := cl.term
 	for _, member := range v.Members {
-		address, broken := t.AddressOf(member), topology.BrokenDisks(t.Tree.DisksOf(string(member)))
-		switch p := t.Tree.Presence(v.ID, string(member)); {
+		address, broken := t.LastAddressOf(member), topology.BrokenDisks(t.Tree.DisksOf(string(member)))
+		switch p := t.Presence(v.ID, member); {
 		case !p.Here || !p.Heard:
-			return errors.New(address + " is down: start it, with an empty directory if its disks are lost")
+			return node.MayReturn(address)
 		case p.Holds:
 			return errors.New(address + " has a copy")
 		case len(broken) > 0:

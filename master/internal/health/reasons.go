@@ -120,11 +120,11 @@ func (h *Controller) whyWaiting(v *state.Volume) string {
 // missing returns the members of a volume that are down, and the members that are up but lack the volume's files.
 func (h *Controller) missing(v *state.Volume) (away, without []string) {
 	for _, member := range v.Members {
-		switch p := h.term.Tree.Presence(v.ID, string(member)); {
+		switch p := h.term.Presence(v.ID, member); {
 		case !p.Here:
 			away = append(away, h.term.LastAddressOf(member))
 		case p.Heard && !p.Holds:
-			without = append(without, h.term.AddressOf(member))
+			without = append(without, h.term.LastAddressOf(member))
 		}
 	}
 	return away, without

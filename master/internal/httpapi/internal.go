@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -33,6 +34,14 @@ func serveExtents(api *Server, ctx *fasthttp.RequestCtx) {
 		httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
 	default:
 		httpx.Error(ctx, fasthttp.StatusConflict, "these lengths are of another cluster")
+	}
+}
+
+// serveOwners answers node.PathOwners.
+func serveOwners(api *Server, ctx *fasthttp.RequestCtx) {
+	if httpx.Allow(ctx, fasthttp.MethodGet) {
+		unless, _ := strconv.ParseUint(param(ctx, "unless"), 10, 64) // any other text gets the whole list
+		httpx.JSON(ctx, fasthttp.StatusOK, api.node.Owners.List(unless))
 	}
 }
 

@@ -55,7 +55,7 @@ func (api *Server) holders(id blob.VolumeID, collection string, dst []*state.Ser
 	}
 	places := api.node.Machine.Places()
 	for _, member := range v.Members {
-		if s, ok := api.node.Machine.Server(member); ok && places.AddressOf(member) != state.Nowhere {
+		if s, ok := api.node.Machine.Server(member); ok && places.AddressOf(member) != state.Nowhere && node.LossIn(s) == node.NotLost {
 			dst = append(dst, s)
 		}
 	}

@@ -120,5 +120,5 @@ func (api *Server) serverParam(ctx *fasthttp.RequestCtx, name string) state.Serv
 	if typed == "" {
 		return ""
 	}
-	return api.node.Machine.Places().ServerAt(api.node.MeantAddress(typed))
+	return api.node.MeantServer(typed)
 }

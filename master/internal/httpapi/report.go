@@ -152,7 +152,7 @@ func (h statusRoutes) reportCopy(server string, info wire.VolumeInfo) CopyReport
 		r.Reason = h.Health.WhyStray(nil, &info, state.ServerID(server))
 		return r
 	}
-	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, h.Term.AddressOf(v.Primary), h.Term.AddressesOf(v.Members), v.Copies()
+	r.Epoch, r.Primary, r.Members, r.Copies = v.Epoch, h.Term.LastAddressOf(v.Primary), h.Term.AddressesOf(v.Members), v.Copies()
 	r.Doing, r.Sealed = h.Redundancy.Doing(v.ID), v.Coding().Sealed
 	if slices.Contains(v.Members, state.ServerID(server)) && h.Term.Tree.Presence(v.ID, server).Holds {
 		r.State, r.Reason = v.State.String(), h.Health.ReasonOf(v)
@@ -172,7 +172,7 @@ func (h statusRoutes) reportAway(v *state.Volume) CopyReport {
 			ReplicaPlacement: wire.ReplicaPlacement{
 				DiffDataCenterCount: int(p.DataCenters), DiffRackCount: int(p.Racks), SameRackCount: int(p.Servers),
 			}},
-		Epoch: v.Epoch, Primary: h.Term.AddressOf(v.Primary), Members: h.Term.AddressesOf(v.Members), State: v.State.String(), Copies: v.Copies(),
+		Epoch: v.Epoch, Primary: h.Term.LastAddressOf(v.Primary), Members: h.Term.AddressesOf(v.Members), State: v.State.String(), Copies: v.Copies(),
 		Doing: h.Redundancy.Doing(v.ID), Reason: h.Health.ReasonOf(v), Sealed: v.Coding().Sealed,
 	}
 }

@@ -23,6 +23,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathCommands:        {httpx.AccessSecret, (*Server).serveCommands},
 	wire.PathStoreExchange:   {httpx.AccessSecret, (*Server).serveStoreExchange},
 	wire.PathClock:           {httpx.AccessSecret, (*Server).serveClock},
+	node.PathOwners:          {httpx.AccessSecret, serveOwners},
 	wire.PathExtents:         {httpx.AccessSecret, serveExtents},
 	wire.PathBackupStatus:    {httpx.AccessSecret, (*Server).serveBackupStatus},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},

@@ -11,30 +11,24 @@ import (
 	"weed/master/state"
 )
 
-// serveGiveUp answers POST /server/giveup: the operator declares that an awaited server is gone for good.
+// serveGiveUp answers POST /server/giveup: the operator declares that a volume server is gone for good.
 func (h adminRoutes) serveGiveUp(ctx *fasthttp.RequestCtx) {
 	server := h.api.serverParam(ctx, "server")
 	s, known := h.Term.Machine.Server(server)
-	switch {
-	case !known:
-		h.api.fail(ctx, fmt.Errorf("server %s %w: server.list lists the servers", h.Term.AddressOf(server), node.ErrNotFound))
-		return
-	case node.HasReported(s) && !h.Recovery.Excuse(server):
-		h.api.fail(ctx, fmt.Errorf("%w: the masters are not waiting for server %s. Its copies are re-created elsewhere when it stays down",
-			node.ErrRefused, h.Term.AddressOf(server)))
+	if !known {
+		h.api.fail(ctx, fmt.Errorf("server %s %w: server.list lists the servers", server, node.ErrNotFound))
 		return
 	}
-	if !node.HasReported(s) {
-		if err := h.Recovery.RecordUnheard(string(server), node.GivenUp); err != nil {
-			h.api.fail(ctx, err)
-			return
-		}
+	address := h.Term.LastAddressOf(server)
+	if err := h.Registry.DeclareLost(s); err != nil {
+		h.api.fail(ctx, err)
+		return
 	}
-	h.Term.Log.Warn("an awaited volume server is given up", "server", h.Term.AddressOf(server))
+	h.Term.Log.Warn("a volume server is given up", "server", address)
 	httpx.JSON(ctx, fasthttp.StatusOK, struct {
 		Server  string   `json:"server"`
 		Awaited []string `json:"awaited"` // the servers that are still awaited
-	}{h.Term.AddressOf(server), h.Recovery.Awaited()})
+	}{address, h.Recovery.Awaited()})
 }
 
 // serveForgetFront answers POST /server/forget: the operator declares that a stopped filer or gateway is not needed any more.
@@ -88,6 +82,9 @@ func (h adminRoutes) drained(ctx *fasthttp.RequestCtx) (names []state.ServerID, 
 	machine, server := param(ctx, "machine"), h.api.serverParam(ctx, "server")
 	found := map[[3]string]bool{}
 	for s := range h.Term.Machine.View().Servers() {
+		if node.LossIn(s) == node.Emptied {
+			continue
+		}
 		if host, _, _ := net.SplitHostPort(h.Term.AddressOf(s.ID)); s.ID == server || machine != "" && (s.Machine == machine || host == machine) {
 			names, found[[3]string{s.DataCenter, s.Rack, s.Machine}] = append(names, s.ID), true
 		}

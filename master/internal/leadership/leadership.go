@@ -47,6 +47,7 @@ func (ls *Watcher) Run(ctx context.Context) {
 	jobs.Start(func() { ls.followFronts(ctx, gateway) })
 	jobs.Start(func() { ls.Extents.Keep(ctx) })
 	jobs.Start(func() { ls.node.KnownSets.Keep(ctx) })
+	jobs.Start(func() { ls.node.Owners.Keep(ctx) })
 	ls.followLeadership(ctx)
 	watch.Wait()
 	jobs.Close()

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"net"
+	"strings"
 
 	"weed/internal/cluster/address"
 	"weed/internal/wire"
@@ -16,18 +17,18 @@ import (
 // AddressOf returns the host:port of a volume server. It takes no lock.
 func (n *Node) AddressOf(server state.ServerID) string { return n.Machine.Places().AddressOf(server) }
 
-// AddressesOf is AddressOf for several servers.
+// AddressesOf is LastAddressOf for several servers.
 func (n *Node) AddressesOf(servers []state.ServerID) []string {
 	addresses := make([]string, len(servers))
 	for i, s := range servers {
-		addresses[i] = n.AddressOf(s)
+		addresses[i] = n.LastAddressOf(s)
 	}
 	return addresses
 }
 
 // LocationOf returns where a volume server is, according to the records. URL is empty if another server has taken over its address.
 func (n *Node) LocationOf(s *state.Server) topology.Location {
-	at := topology.Location{Name: string(s.ID), URL: n.AddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack, Machine: s.Machine}
+	at := topology.Location{Name: string(s.ID), URL: n.AddressOf(s.ID), PublicURL: PublicAddress(s), DataCenter: s.DataCenter, Rack: s.Rack, Machine: s.Machine}
 	if at.URL == state.Nowhere {
 		at.URL = ""
 	}
@@ -63,10 +64,25 @@ func (n *Node) pathFor(server, path string) string {
 	return wire.CommandPath(path, server, n.ClusterID().String())
 }
 
+// once is put before the name of a server that has no address. The name alone may be the address of another server.
+const once = "once "
+
 // LastAddressOf is AddressOf for messages. If another server has taken over the address, it returns the server's name instead.
+// A replaced server keeps the address, because to the operator it is the server that runs there, with an empty disk.
 func (n *Node) LastAddressOf(server state.ServerID) string {
 	if at := n.AddressOf(server); at != state.Nowhere {
 		return at
 	}
-	return "once " + string(server)
+	if s, ok := n.Machine.Server(server); ok && LossIn(s) == Emptied {
+		return PublicAddress(s)
+	}
+	return once + string(server)
+}
+
+// MeantServer returns the volume server that an operator has typed as LastAddressOf shows it.
+func (n *Node) MeantServer(typed string) state.ServerID {
+	if name, ok := strings.CutPrefix(typed, once); ok {
+		return state.ServerID(name)
+	}
+	return n.Machine.Places().ServerAt(n.MeantAddress(typed))
 }

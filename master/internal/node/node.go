@@ -67,6 +67,7 @@ type Node struct {
 	Backups   Backups
 	Clocks    Clocks
 	KnownSets KnownSets
+	Owners    Owners
 	// Troubles logs the failures that requests and heartbeats meet again and again.
 	Troubles *outage.Set
 
@@ -86,6 +87,7 @@ func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
 	n.Lineage, n.Backups.path = &Lineage{node: n}, filepath.Join(cfg.MetaDir, "backup.json")
 	n.Clocks = Clocks{Clock: trustedtime.New(), cfg: &n.Cfg, heard: map[string]heardClock{}}
 	n.KnownSets = KnownSets{node: n, has: map[uint64]bool{}}
+	n.Owners.node = n
 	return n
 }
 

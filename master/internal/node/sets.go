@@ -47,7 +47,7 @@ func (n *Node) LocateSet(s *state.Set) *wire.SetLocation {
 		if v, ok := n.Machine.Volume(s.VolumeID(i)); ok && c.Ordinary {
 			c.Holder = v.Primary
 		}
-		if server, ok := n.Machine.Server(c.Holder); ok && n.AddressOf(c.Holder) != state.Nowhere {
+		if server, ok := n.Machine.Server(c.Holder); ok && n.AddressOf(c.Holder) != state.Nowhere && LossIn(server) == NotLost {
 			at.Columns[i].URL, at.Columns[i].PublicURL = n.AddressOf(c.Holder), server.PublicURL
 		}
 	}

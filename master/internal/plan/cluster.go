@@ -9,6 +9,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
+	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -36,6 +37,7 @@ type Server struct {
 	Draining         bool
 	Paused           bool // its drain would be refused now
 	Replaced         bool // it is down, and another server has its address
+	Loss             node.Loss
 	Slots, FreeSlots int
 	Up               bool        // it has reported, or a new leader still expects its report
 	Free             space.Free  // without the claims of jobs: see Facts.free
@@ -162,5 +164,5 @@ func (s *Server) isBroken() bool {
 
 // isForgotten reports whether an operator has given up all disks of a server, or has put another server in its place.
 func (s *Server) isForgotten() bool {
-	return s.Replaced || len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.Use != wire.DiskForgotten })
+	return s.Replaced || s.Loss != node.NotLost || len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.Use != wire.DiskForgotten })
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weed/client"
+	"weed/master/internal/node"
 	"weed/master/state"
 )
 
@@ -49,7 +50,7 @@ func (f *Facts) Describe() (_ client.ErasureVolume, wants bool) {
 	for n, holder := range code.Holders {
 		at := f.Server(holder)
 		s := client.ErasureShard{Number: n, Server: at.Address, State: conditionNames[f.condition(code, n)]}
-		if holder != "" && at.Presence < Unknown {
+		if holder != "" && at.Presence < Unknown && at.Loss != node.Emptied {
 			s.State = conditionNames[absent]
 		}
 		if listed := f.listed(code, n); listed != nil {

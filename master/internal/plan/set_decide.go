@@ -78,7 +78,7 @@ func (d *setDecision) adopt() {
 func (d *setDecision) abandon() {
 	if d.holdsFragments() {
 		d.record(d.Set.In(state.ReadOnly), "closing")
-	} else if !d.Blind && d.count(func(i int) bool { return d.holder(i).Presence >= Unknown }) > 0 {
+	} else if !d.Blind && d.count(func(i int) bool { return d.holder(i).Presence >= Unknown || d.holder(i).Loss != node.NotLost }) > 0 {
 		d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting a set that was not finished"})
 	}
 }

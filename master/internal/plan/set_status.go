@@ -132,9 +132,9 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 	for position, c := range f.Set.Columns {
 		on := f.holder(position)
 		switch broken := topology.BrokenDisks(on.Disks); {
-		case c.Holder == "" || f.isReported(position):
+		case c.Holder == "" || f.isReported(position) || on.Loss != node.NotLost:
 		case on.Presence < Unknown:
-			return fmt.Errorf("%s is down: start it, with an empty directory if its disks are lost", on.Address)
+			return node.MayReturn(on.Address)
 		case len(broken) > 0:
 			return fmt.Errorf("the disk of %s on %s %s: %w", broken[0].Dir, on.Address, broken[0].Predicate(), brokenDisk)
 		}

@@ -169,7 +169,7 @@ func (rc *Controller) NoteServer(s *state.Server) {
 
 // LoseSight waits for a server again if it disappears while other servers are awaited. The server's report disappears with it.
 func (rc *Controller) LoseSight(server string) {
-	if rc.awaited.some.Load() {
+	if rc.awaited.some.Load() && rc.term.LossOf(state.ServerID(server)) == node.NotLost {
 		rc.term.Jobs.Start(func() {
 			rc.term.Troubles.Note(&notExpected, server, rc.RecordUnheard(server, ""), "server", rc.term.AddressOf(state.ServerID(server)))
 		})

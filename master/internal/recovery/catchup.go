@@ -60,20 +60,11 @@ func (rc *Controller) unheard() (servers []state.ServerID) {
 		return nil
 	}
 	for s := range rc.term.Machine.View().Servers() {
-		if _, excused := rc.excused.Load(s.ID); !excused && !rc.term.Tree.Presence(0, string(s.ID)).Heard && !node.IsGivenUp(s) {
+		if !rc.term.Presence(0, s.ID).Heard {
 			servers = append(servers, s.ID)
 		}
 	}
 	return servers
-}
-
-// Excuse ends the wait of a recovered master for a server, as RepairDelay would. It reports whether the master has waited for the server.
-func (rc *Controller) Excuse(server state.ServerID) bool {
-	waited := slices.Contains(rc.unheard(), server)
-	if waited {
-		rc.excused.Store(server, true)
-	}
-	return waited
 }
 
 // learnConfigs fetches and records the configurations of the volumes for which a copy knows a later epoch than the records. It returns how

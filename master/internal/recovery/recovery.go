@@ -1,8 +1,6 @@
 package recovery
 
 import (
-	"sync"
-
 	"weed/master/internal/keylease"
 	"weed/master/internal/node"
 	"weed/master/internal/term"
@@ -14,7 +12,6 @@ type Controller struct {
 	term    *term.Term
 	keys    *keylease.Lease
 	awaited awaited
-	excused sync.Map // of state.ServerID: see Excuse
 }
 
 // New returns the controller of a term that begins with a view of the records.

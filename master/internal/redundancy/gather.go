@@ -35,7 +35,7 @@ func (c *Controller) survey() *plan.Cluster {
 	// server still counts for the choice of a scheme.
 	all := map[state.ServerID]*plan.Server{}
 	for s := range view.Servers() {
-		if node.HasReported(s) {
+		if node.HasReported(s) || node.IsGivenUp(s) && view.ColumnCountOn(s.ID) > 0 {
 			all[s.ID] = &plan.Server{Name: s.ID, DataCenter: s.DataCenter, Rack: s.Rack, Machine: s.Machine, Codes: true, FreeSlots: 1, Free: t.FreeOf(nil)}
 		}
 	}
@@ -47,16 +47,19 @@ func (c *Controller) survey() *plan.Cluster {
 	for name, s := range all {
 		s.Presence, s.Address, s.Up, s.Draining, s.Paused = plan.Away, t.LastAddressOf(name), t.Tree.Serves(string(name)), false, false
 		s.Replaced = t.AddressOf(name) == state.Nowhere
-		if absence, ok := t.Tree.AbsenceOf(string(name)); ok && !absence.Since.After(now.Overdue) {
+		s.Loss = t.LossOf(name)
+		if absence, ok := t.Tree.AbsenceOf(string(name)); s.Loss != node.NotLost || ok && !absence.Since.After(now.Overdue) {
 			s.Presence = plan.Gone
 		}
 	}
+	taken := map[string]bool{} // addresses
 	t.Tree.WalkServers(func(s topology.ServerStatus) {
 		if !s.Heard {
 			return
 		}
 		at := &plan.Server{Name: state.ServerID(s.Name), Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, Presence: plan.Ready, Up: true,
 			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, Slots: s.Max, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks}
+		taken[s.URL] = true
 		all[at.Name], at.Outdated = at, c.inventory.isOutdated(at.Name)
 		now.Depleted = now.Depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.Name) {
@@ -66,6 +69,13 @@ func (c *Controller) survey() *plan.Cluster {
 			c.joined[at.Name] = now.Now
 		}
 	})
+	for name, s := range all {
+		// The record of a replaced server may be gone before any round has seen its loss. Its successor counts in its place.
+		record, recorded := view.Server(name)
+		if s.Presence < plan.Unknown && (recorded && node.IsRetired(view, record) || !recorded && taken[c.agenda.last.Server(name).Address]) {
+			delete(all, name)
+		}
+	}
 	for name, at := range c.joined {
 		if all[name] == nil {
 			delete(c.joined, name)

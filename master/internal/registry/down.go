@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"fmt"
 	"slices"
 
 	"weed/internal/task/outage"
@@ -30,15 +31,15 @@ type DownServer struct {
 func (rg *Controller) Down() (servers []DownServer) {
 	for s := range rg.term.Machine.View().Servers() {
 		if !node.HasReported(s) && !node.IsGivenUp(s) {
-			servers = append(servers, DownServer{URL: rg.term.AddressOf(s.ID), Down: true, Awaited: true, DownEarlier: true, DownSinceSecond: rg.term.Started.Unix()})
+			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), Down: true, Awaited: true, DownEarlier: true, DownSinceSecond: rg.term.Started.Unix()})
 			continue
 		}
 		absence, away := rg.term.Tree.AbsenceOf(string(s.ID))
-		if !away {
+		if !away || node.LossIn(s) == node.Emptied { // nobody should be told to start a replaced server
 			continue
 		}
 		if volumes, missed := rg.missedOf(s.ID, &absence); missed {
-			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), PublicURL: s.PublicURL, DataCenter: s.DataCenter, Rack: s.Rack,
+			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), PublicURL: node.PublicAddress(s), DataCenter: s.DataCenter, Rack: s.Rack,
 				Machine: s.Machine, Volumes: volumes, Down: true, DownSinceSecond: absence.Since.Unix(), DownEarlier: absence.Earlier})
 		}
 	}
@@ -74,11 +75,27 @@ func (rg *Controller) missedOf(server state.ServerID, absence *topology.Absence)
 	return 0, rg.term.Records.AnyLacking() && rg.term.AddressOf(server) != state.Nowhere
 }
 
+// DeclareLost records an operator's word that a server is lost permanently. The server is accepted all the same if it returns.
+// The error is ErrRefused if the server may be running.
+func (rg *Controller) DeclareLost(s *state.Server) error {
+	switch p := rg.term.Tree.Presence(0, string(s.ID)); {
+	case !node.HasReported(s):
+		return rg.to.Recovery.RecordUnheard(string(s.ID), node.GivenUp)
+	case p.Heard || p.Here && !rg.term.CatchingUp():
+		return fmt.Errorf("%w: the masters are not waiting for server %s, which counts as up. If it has just stopped, repeat the command when server.list shows that",
+			node.ErrRefused, rg.term.LastAddressOf(s.ID))
+	case node.LossIn(s) != node.NotLost:
+		return nil
+	}
+	return rg.term.RecordLoss(rg.term.Ctx, *s, node.Declared)
+}
+
 var notForgotten = outage.Kind{Began: "could not remove the record of a volume server that is gone"}
 
 // ForgetServers removes the records of servers that are down and whose copies are not missed, so that the next leader does not wait for
-// them. A server that returns gets a new record. Draining servers and moved servers keep their records, which hold the mark and the name.
-// So does the last server of a named machine, because the number of machines must not follow from which servers are up.
+// them. A server that returns gets a new record. Draining servers and moved servers keep their records, which hold the mark and the name,
+// unless they are lost. The last server of a named machine stays too, because the number of machines must not follow from which servers
+// are up.
 func (rg *Controller) ForgetServers() {
 	// An awaited server needs its record, or nobody could give it up.
 	if rg.term.Warming() || rg.term.CatchingUp() || rg.to.Recovery.Waits() {
@@ -87,13 +104,20 @@ func (rg *Controller) ForgetServers() {
 	view, places := rg.term.Machine.View(), rg.term.Machine.Places()
 	for s := range view.Servers() {
 		absence, away := rg.term.Tree.AbsenceOf(string(s.ID))
-		if _, moved := places.Of[s.ID]; !away || moved || rg.term.Tree.Draining(string(s.ID)) || view.VolumeCountOn(s.ID)+view.ShardCountOn(s.ID) > 0 {
+		_, moved := places.Of[s.ID]
+		loss := node.LossIn(s)
+		switch {
+		case rg.term.Tree.Serves(string(s.ID)) || view.VolumeCountOn(s.ID)+view.ShardCountOn(s.ID)+view.ColumnCountOn(s.ID) > 0:
+			continue
+		case places.ServerAt(string(s.ID)) != s.ID: // RemoveServer would take the address from the server that is at this name now
+			continue
+		case !away && (loss == node.NotLost || node.IsGivenUp(s)), loss == node.NotLost && (moved || rg.term.Tree.Draining(string(s.ID))):
 			continue
 		}
-		if _, missed := rg.missedOf(s.ID, &absence); missed || rg.isLastOfMachine(s) {
+		if _, missed := rg.missedOf(s.ID, &absence); loss != node.Emptied && (missed || rg.isLastOfMachine(s)) {
 			continue
 		}
-		if node.HasReported(s) && len(absence.Held) == 0 { // a server that had copies was already shown until those were replaced
+		if node.HasReported(s) && loss == node.NotLost && len(absence.Held) == 0 { // a server that had copies was already shown until those were replaced
 			rg.Fronts.Note(wire.Front{Role: wire.RoleVolume, Address: rg.term.AddressOf(s.ID)}, absence.Since)
 		}
 		_, err := node.Propose(rg.term.Ctx, rg.term.Store, state.RemoveServer(s.ID))
@@ -107,7 +131,8 @@ func (rg *Controller) isLastOfMachine(s *state.Server) bool {
 		return false
 	}
 	for other := range rg.term.Machine.View().Servers() {
-		if other.ID != s.ID && other.Machine == s.Machine && other.Rack == s.Rack && other.DataCenter == s.DataCenter && !rg.term.Tree.Draining(string(other.ID)) {
+		if other.ID != s.ID && other.Machine == s.Machine && other.Rack == s.Rack && other.DataCenter == s.DataCenter && !rg.term.Tree.Draining(string(other.ID)) &&
+			node.LossIn(other) != node.Emptied {
 			return false
 		}
 	}

@@ -54,7 +54,7 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 	if hb.Full {
 		rg.term.Metrics.Reports.Inc()
 	}
-	if resend, err := rg.settlePlace(hb); err != nil || resend {
+	if resend, err := rg.settle(hb); err != nil || resend {
 		return resend, err
 	}
 	if v, err := rg.identify(hb); err != nil || v == asked {
@@ -67,9 +67,6 @@ func (rg *Controller) takeHeartbeat(hb *wire.Heartbeat) (resend bool, err error)
 		return false, fmt.Errorf("raise the sequences above those of %s: %w", hb.URL, err)
 	}
 	if err := rg.record(hb); err != nil {
-		return false, err
-	}
-	if err := rg.endInheritedDrain(hb); err != nil {
 		return false, err
 	}
 	out, err := rg.term.Tree.Heartbeat(rg.term.Now(), hb)
@@ -142,16 +139,6 @@ func (rg *Controller) record(hb *wire.Heartbeat) error {
 		return fmt.Errorf("record the volumes on %s: %w", hb.URL, err)
 	}
 	return nil
-}
-
-// endInheritedDrain lets a new disk of -disks take data. Its volume server is named after its port, which a drained disk may have had before.
-// A disk is new if it is empty and lacks the list of peers, which each server stores when a leader first accepts it.
-func (rg *Controller) endInheritedDrain(hb *wire.Heartbeat) error {
-	isNewDisk := hb.Machine != "" && hb.Full && hb.Fellows == 0 && len(hb.Volumes) == 0
-	if !isNewDisk || !rg.term.Tree.Draining(hb.URL) {
-		return nil
-	}
-	return rg.to.Redundancy.Drains.End(state.ServerID(hb.URL))
 }
 
 // bringsBack reports whether a server reports a copy of a volume in deletion.

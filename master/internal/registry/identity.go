@@ -7,11 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/term"
-	"weed/master/state"
 	"weed/topology"
 )
 
@@ -39,9 +37,8 @@ type identity struct {
 // process is one incarnation that reports an address.
 type process struct {
 	incarnation uint64
-	identity    string // of its directories
-	holds       int    // copies that the records name, in its last full heartbeat
-	asked       uint64 // the heartbeat on which a former incarnation was asked for everything; 0 for none
+	shown       evidence // by its last full heartbeat
+	asked       uint64   // the heartbeat on which a former incarnation was asked for everything; 0 for none
 }
 
 // verdict is the decision on a heartbeat.
@@ -53,9 +50,9 @@ const (
 	refused          // another server has the address
 )
 
-// judge decides on a heartbeat. holds is the sender's number of copies on record, and counts only in a full heartbeat. found is true when
+// judge decides on a heartbeat. shown counts only in a full heartbeat. found is true when
 // the heartbeat first reveals that there are two servers.
-func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patience time.Duration) (v verdict, found bool) {
+func (ids *identities) judge(hb *wire.Heartbeat, shown evidence, now time.Time, patience time.Duration) (v verdict, found bool) {
 	ids.mu.Lock()
 	defer ids.mu.Unlock()
 	if ids.byName == nil {
@@ -71,11 +68,11 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 	case id != nil && id.incarnation == hb.Incarnation:
 		id.seen = now
 		if hb.Full {
-			id.holds = holds
+			id.shown = shown
 		}
 		return believed, false
 	case id == nil || now.Sub(id.seen) >= patience:
-		ids.byName[hb.URL] = &identity{process: processOf(hb, holds), seen: now}
+		ids.byName[hb.URL] = &identity{process: processOf(hb, shown), seen: now}
 		return believed, false
 	case now.Before(id.disputedUntil):
 		id.disputedUntil = now.Add(patience)
@@ -83,7 +80,7 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 	}
 	i := slices.IndexFunc(id.former, func(l process) bool { return l.incarnation == hb.Incarnation })
 	if i < 0 {
-		id.follow(processOf(hb, holds), now)
+		id.follow(processOf(hb, shown), now)
 		return believed, false
 	}
 	if earlier := &id.former[i]; earlier.asked == 0 || hb.Sequence <= earlier.asked || !hb.Full {
@@ -93,28 +90,20 @@ func (ids *identities) judge(hb *wire.Heartbeat, holds int, now time.Time, patie
 		return asked, false
 	}
 	id.disputedUntil = now.Add(patience)
-	if id.holds > holds { // the wrong server reported first, as may happen after a change of leader
+	if id.shown > shown { // the wrong server reported first, as may happen after a change of leader
 		return refused, true
 	}
-	id.former, id.process, id.seen = nil, processOf(hb, holds), now
+	id.former, id.process, id.seen = nil, processOf(hb, shown), now
 	return believed, true
 }
 
-func processOf(hb *wire.Heartbeat, holds int) process {
-	return process{incarnation: hb.Incarnation, identity: hb.Identity, holds: holds}
-}
-
-// hasRival reports whether a server with other directories has recently reported under the heartbeat's name.
-func (ids *identities) hasRival(hb *wire.Heartbeat, now time.Time, patience time.Duration) bool {
-	ids.mu.Lock()
-	defer ids.mu.Unlock()
-	id := ids.byName[hb.URL]
-	return id != nil && id.identity != hb.Identity && now.Sub(id.seen) < patience
+func processOf(hb *wire.Heartbeat, shown evidence) process {
+	return process{incarnation: hb.Incarnation, shown: shown}
 }
 
 // follow makes another process the current process.
 func (id *identity) follow(next process, now time.Time) {
-	id.former = append(id.former, process{incarnation: id.incarnation, identity: id.identity, holds: id.holds})
+	id.former = append(id.former, process{incarnation: id.incarnation, shown: id.shown})
 	if len(id.former) > MaxFormer {
 		id.former = id.former[1:]
 	}
@@ -124,7 +113,7 @@ func (id *identity) follow(next process, now time.Time) {
 // identify judges a heartbeat. The error is ErrTwoServers.
 func (rg *Controller) identify(hb *wire.Heartbeat) (v verdict, err error) {
 	patience := term.SilentPulses * rg.term.Cfg.Pulse
-	v, found := rg.identities.judge(hb, rg.holdsOnRecord(hb), rg.term.Now(), patience)
+	v, found := rg.identities.judge(hb, rg.evidenceOf(hb), rg.term.Now(), patience)
 	if found {
 		rg.term.Log.Error("two volume servers report as one address: one of them is refused", "server", cmp.Or(hb.Address, hb.URL),
 			"do", "give each its own -ip and -port")
@@ -133,20 +122,6 @@ func (rg *Controller) identify(hb *wire.Heartbeat) (v verdict, err error) {
 		return v, fmt.Errorf("%w %s: give each volume server its own -ip and -port. If the other one has just been stopped, this server is accepted %s after that", node.ErrTwoServers, cmp.Or(hb.Address, hb.URL), patience)
 	}
 	return v, nil
-}
-
-// holdsOnRecord counts the copies of a full heartbeat that its server holds according to the records.
-func (rg *Controller) holdsOnRecord(hb *wire.Heartbeat) (n int) {
-	if !hb.Full {
-		return 0
-	}
-	for i := range hb.Volumes {
-		v, ok := rg.term.VolumeOrColumn(blob.VolumeID(hb.Volumes[i].ID))
-		if ok && slices.Contains(v.Members, state.ServerID(hb.URL)) {
-			n++
-		}
-	}
-	return n
 }
 
 // warnOfSharing logs a warning if two servers have the same public address.

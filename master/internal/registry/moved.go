@@ -27,11 +27,6 @@ func (r refusal) Error() string { return string(r) }
 // Is gives a refusal the same response as ErrTwoServers.
 func (refusal) Is(target error) bool { return target == node.ErrTwoServers }
 
-// nameTaken says that the name of a volume server belongs to another server, which runs elsewhere.
-type nameTaken struct{ instead string }
-
-func (nameTaken) Error() string { return "the name of this volume server belongs to another server" }
-
 // copied says that the directories of a volume server are a copy of the directories of a running server.
 type copied struct{ of string }
 
@@ -39,9 +34,8 @@ func (copied) Error() string {
 	return "the directories of this volume server are a copy of another server's directories"
 }
 
-// settlePlace decides where a server is, before its report is accepted. That only reads the records, unless the server has moved or another
-// server is on record at its address. Errors: refusal, *nameTaken, copied, and errors of a proposal.
-func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
+// settle decides who and where a server is, before its report is accepted. Errors: refusal, *nameTaken, copied, and errors of a proposal.
+func (rg *Controller) settle(hb *wire.Heartbeat) (resend bool, err error) {
 	name, at := state.ServerID(hb.URL), cmp.Or(hb.Address, hb.URL)
 	if name == "" || hb.Leaving {
 		return false, nil
@@ -49,14 +43,26 @@ func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 	if _, _, err := net.SplitHostPort(hb.Address); err != nil && hb.Address != "" {
 		return false, fmt.Errorf("%w: address %.300q: %w", topology.ErrBadHeartbeat, hb.Address, err)
 	}
-	places := rg.term.Machine.Places()
-	if owner := places.Of[name].Identity; owner != "" && owner != hb.Identity {
-		return false, otherName(hb, at, places.AddressOf(name))
+	if len(hb.URL) > state.MaxTextBytes || len(hb.Identity) > state.MaxTextBytes {
+		return false, fmt.Errorf("%w: its name or its id is too long", topology.ErrBadHeartbeat)
 	}
+	owns, resend, err := rg.settleName(hb, at)
+	if err == nil && !resend {
+		resend, err = rg.settlePlace(hb, at)
+	}
+	if owns && err == nil {
+		rg.term.Owners.Set(name, hb.Identity)
+	}
+	return resend, err
+}
+
+// settlePlace only reads the records, unless the server has moved or another server is on record at its address.
+func (rg *Controller) settlePlace(hb *wire.Heartbeat, at string) (resend bool, err error) {
+	name, places := state.ServerID(hb.URL), rg.term.Machine.Places()
 	_, known := rg.term.Machine.Server(name)
 	before := places.AddressOf(name)
 	other := places.ServerAt(at)
-	_, occupied := rg.term.Machine.Server(other)
+	occupant, occupied := rg.term.Machine.Server(other)
 	occupied = occupied && other != name && places.AddressOf(other) == at
 	if before == at && !occupied {
 		return false, nil
@@ -69,6 +75,12 @@ func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 			return false, err
 		}
 	}
+	if occupied && node.HasReported(occupant) && isNew(hb) && isEmpty(hb) && !known {
+		if err := rg.term.RecordLoss(rg.term.Ctx, *occupant, node.Emptied); err != nil {
+			return false, err
+		}
+		rg.term.Log.Info("a new, empty directory has replaced a volume server", "server", at)
+	}
 	if before == at {
 		return false, nil // the record of the new server takes the address
 	}
@@ -77,13 +89,26 @@ func (rg *Controller) settlePlace(hb *wire.Heartbeat) (resend bool, err error) {
 			return false, err
 		}
 	}
-	if len(places.Of) == 0 { // else all masters knew the command when it was first used
-		if lacking := rg.term.MastersLacking(state.SetPlaceKind); len(lacking) > 0 {
-			return false, refusal(fmt.Sprintf("this volume server was at %s before, and its new address can't be recorded yet: upgrade the masters %s, or remove them with "+
-				"cluster.remove if they are gone", before, strings.Join(lacking, ", ")))
-		}
+	if lacking := rg.mastersWithoutPlaces(); len(lacking) > 0 {
+		return false, refusal(fmt.Sprintf("this volume server was at %s before, and its new address can't be recorded yet: upgrade the masters %s, or remove them with "+
+			"cluster.remove if they are gone", before, strings.Join(lacking, ", ")))
 	}
-	return false, rg.recordPlace(hb, before, at)
+	if err := rg.recordPlace(hb, before, at); err != nil {
+		return false, err
+	}
+	// A new record begins at the address that is its name, and has taken that address from the server that is there now.
+	if there := places.ServerAt(hb.URL); !known && there != name && rg.term.AddressOf(there) == state.Nowhere {
+		_, err = node.Propose(rg.term.Ctx, rg.term.Store, state.SetPlace(there, places.Of[there]))
+	}
+	return false, err
+}
+
+// mastersWithoutPlaces returns the masters that may not be able to record a place.
+func (rg *Controller) mastersWithoutPlaces() []string {
+	if len(rg.term.Machine.Places().Of) > 0 { // all masters knew the command when it was first used
+		return nil
+	}
+	return rg.term.MastersLacking(state.SetPlaceKind)
 }
 
 // recordPlace records that a server is at another address.
@@ -133,28 +158,13 @@ func (rg *Controller) checkPresent(hb *wire.Heartbeat, at string, other state.Se
 // valid until the usual heartbeat timeout.
 func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
 	who, answered, refused := rg.whoIsAt(before)
-	rival := answered && who.Name == hb.URL && who.Identity != hb.Identity ||
-		rg.identities.hasRival(hb, rg.term.Now(), term.SilentPulses*rg.term.Cfg.Pulse)
 	switch {
 	case answered && who.Identity != "" && who.Identity == hb.Identity && who.Incarnation != hb.Incarnation:
 		return copied{of: before}
-	case rival && rg.term.Machine.View().VolumeCountOn(state.ServerID(hb.URL))+rg.term.Machine.View().ColumnCountOn(state.ServerID(hb.URL)) >= 2*rg.holdsOnRecord(hb):
-		// Two servers have started under one address. The server that holds most of what is on record keeps the name.
-		return otherName(hb, at, before)
-	case rival, answered, refused, before == state.Nowhere, !rg.term.Tree.Serves(hb.URL):
+	case answered, refused, before == state.Nowhere, !rg.term.Tree.Serves(hb.URL):
 		return nil
 	}
 	return refusal(fmt.Sprintf("this volume server was at %s before, where nothing responds: it is accepted when that address has been silent for %s", before, term.SilentPulses*rg.term.Cfg.Pulse))
-}
-
-// otherName tells a server to take another name, because its name belongs to the server at the address owner.
-func otherName(hb *wire.Heartbeat, at, owner string) error {
-	if hb.Identity == "" {
-		return refusal(fmt.Sprintf("the address of this volume server is the name of another one, which is at %s now: upgrade this server, so that it chooses a new name", owner))
-	}
-	_, port, _ := net.SplitHostPort(at)
-	id := strings.ToLower(hb.Identity[:min(len(hb.Identity), 12)])
-	return &nameTaken{net.JoinHostPort("server-"+id, port)}
 }
 
 // whoIsAt asks which volume server is at an address. answered is true for any response, even from something that is not a volume server.

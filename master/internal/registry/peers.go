@@ -36,7 +36,7 @@ func (f *peers) of(server string, heard uint64, view *state.View, now time.Time,
 		f.view, f.names = view, make([]string, 0, view.ServerCount())
 		f.until = now.Add(time.Duration(view.ServerCount()) * peerPause)
 		for s := range view.Servers() {
-			if !node.IsGivenUp(s) {
+			if node.LossIn(s) == node.NotLost {
 				f.names = append(f.names, string(s.ID))
 			}
 		}

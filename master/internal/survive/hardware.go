@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weed/master/internal/node"
 	"weed/topology"
 )
 
@@ -19,7 +20,9 @@ type hardware struct {
 func (c *Controller) survey() (h hardware) {
 	t, machines := c.term, map[string]bool{}
 	for s := range t.Machine.View().Servers() {
-		machines[cmp.Or(s.Machine, string(s.ID))] = true
+		if node.LossIn(s) != node.Emptied {
+			machines[cmp.Or(s.Machine, string(s.ID))] = true
+		}
 	}
 	if h.machines = len(machines); t.Tree.Machines() != nil { // it also counts the peers that have not reported yet
 		h.machines = max(h.machines, t.Tree.Machines().All())

@@ -5,6 +5,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/node"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -24,10 +25,19 @@ func (t *Term) WarnOfPlacement(v *state.Volume) {
 	}
 }
 
+// Presence is Tree.Presence, except that a lost server counts as having reported empty.
+func (t *Term) Presence(id blob.VolumeID, server state.ServerID) topology.Presence {
+	p := t.Tree.Presence(id, string(server))
+	if !p.Heard && t.LossOf(server) != node.NotLost {
+		return topology.Presence{Here: true, Heard: true, Hailed: true}
+	}
+	return p
+}
+
 // Deserted reports whether no member has a copy of the volume, and no member is expected back with a copy.
 func (t *Term) Deserted(v *state.Volume) bool {
 	for _, member := range v.Members {
-		p := t.Tree.Presence(v.ID, string(member))
+		p := t.Presence(v.ID, member)
 		switch {
 		case p.Here && (p.Holds || !p.Heard):
 			return false

@@ -35,7 +35,7 @@ func (t *Term) SyncMachines() {
 	var servers []topology.Location
 	atLeast := 0
 	for s := range view.Servers() {
-		if _, draining := slices.BinarySearch(view.Draining(), s.ID); node.HasReported(s) && !draining {
+		if _, draining := slices.BinarySearch(view.Draining(), s.ID); node.HasReported(s) && !draining && node.LossIn(s) != node.Emptied {
 			servers, atLeast = append(servers, t.LocationOf(s)), max(atLeast, int(s.Machines))
 		}
 	}

@@ -63,17 +63,17 @@ func (r *Records) Fill(view *state.View, enough func()) {
 	r.term.SyncMachines()
 	now := r.term.Now()
 	for s := range view.Servers() {
-		if !node.HasReported(s) && view.VolumeCountOn(s.ID) == 0 {
+		if !node.HasReported(s) && view.VolumeCountOn(s.ID) == 0 || node.LossIn(s) == node.Emptied || node.IsRetired(view, s) {
 			continue
 		}
 		seen := now
 		at := r.term.LocationOf(s)
-		if at.URL == "" {
+		if at.URL == "" || node.LossIn(s) == node.Declared {
 			seen = now.Add(-SilentPulses * r.term.Cfg.Pulse)
 		}
 		r.term.Tree.Assume(seen, at, int(s.Slots))
 	}
-	r.term.Tree.Expire(now) // drops the servers that have no address
+	r.term.Tree.Expire(now) // drops the servers that have no address, or are given up
 	bound := 0
 	for v := range view.Volumes() {
 		r.Sync(v.ID)

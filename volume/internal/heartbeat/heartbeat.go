@@ -280,7 +280,7 @@ func (h *Reporter) compose() *wire.Heartbeat {
 // answered applies the reply of a master.
 func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 	if reply.Name != "" {
-		h.node.Log.Warn("the address of this server is the name of another server: this server chooses a new name", "address", h.cfg.URL,
+		h.node.Log.Info("the name of this server belongs to other directories: this server chooses a new name", "address", h.cfg.URL,
 			"name", reply.Name)
 		h.otherName = reply.Name
 		h.end()
