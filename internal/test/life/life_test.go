@@ -46,6 +46,9 @@ var fullLife string
 //go:embed testdata/metadata.life
 var metadataLife string
 
+//go:embed testdata/identity.life
+var identityLife string
+
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != rowCounter {
 		testcluster.Main(m)
@@ -96,7 +99,7 @@ func TestStoriesUseAllSteps(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range parseSteps(scrubLife + fullLife + metadataLife) {
+	for _, step := range parseSteps(scrubLife + fullLife + metadataLife + identityLife) {
 		told[strings.Fields(step)[0]] = true
 	}
 	for verb := range verbs {
@@ -127,6 +130,7 @@ type life struct {
 	home, mirror  *store
 	clients       *clients
 	point         *point
+	shelved       *disk
 	ballast       []*item
 	small         []*item
 	writesStripes bool                 // as the step "stripes" or "unstriped" has last shown
@@ -240,6 +244,7 @@ var verbs = map[string]func(l *life, args []string){
 	"fail": diskFault("fail", (*loopdisk.Disk).Fail), "unmount": diskFault("unmount", (*loopdisk.Disk).Unmount), "repair": onDisk((*life).repair),
 	"flip": (*life).flip, "rot": onDisk((*life).rot), "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
 	"sector": (*life).breakSector, "clock": (*life).bootWithWrongClock,
+	"trial": onMachine((*life).tryBackupAt), "stranger": onMachine((*life).tryStrangersDisk), "shelve": (*life).shelve, "unshelve": (*life).unshelve,
 
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,

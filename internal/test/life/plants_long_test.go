@@ -38,6 +38,12 @@ var plants = []plant{{
 	steps:     "add a1; start a; clients versions locks multipart; wait 10s; rest; sector .dat middle; sector .dat middle; sector .dat middle; losses",
 	violation: "truth: weed check names exactly what is lost",
 }, {
+	name: "recovery", // a new disk takes the name of a forgotten disk, and so inherits its drain
+	file: "master/internal/registry/names.go", sound: "return false, otherName(hb, at, at)", wrong: "",
+	steps: "add a1; add a2; add a3; add a4; start a; clients; settle; drain a4; stop a; remove a4; start a; forget a4; " +
+		"stop a; add a5; start a; settle; exercise",
+	violation: "recovery: every disk has data",
+}, {
 	name: "age", // a small object leaves the row with its content behind
 	file: "internal/meta/kvstore/rows.go", sound: "t.Delete(kv.Bodies, old.body)", wrong: "",
 	steps:     "add a1; start a; clients; settle; churn 1",
