@@ -59,7 +59,6 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 		return err
 	}
 	pin := cmp.Or(cfg.Guard.Store(), new(clusterid.Pin))
-	pin.Set(pin.Wanted)
 	masters, err := client.New(client.Config{Masters: cfg.Masters, RetryWait: -1, Trust: cfg.Guard.Peers(), Store: identity.Sender(pin, deps.Store)})
 	if err != nil {
 		return err

@@ -20,6 +20,10 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 			a.Missed = append(a.Missed, master)
 		}
 	}
+	if to != nil && to.Theirs == r.pin.Wanted {
+		r.pin.Set(to.Theirs)
+		return true
+	}
 	var verdict wire.AppealVerdict
 	if to == nil || r.masters.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict) != nil {
 		return false
@@ -35,7 +39,7 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 // follows reports whether a verdict is of this server's store, and pins that store. Masters of releases up to 0.7.0 refuse no stranger themselves.
 func (r *storeReporter) follows(verdict *wire.StoreVerdict) bool {
 	own, theirs := r.pin.Line(), clusterid.LineOf(verdict.Cluster)
-	if own.Differs(theirs) && own != verdict.OwnLine && !r.report.Empty {
+	if own.Differs(theirs) && own != verdict.OwnLine && theirs != r.pin.Wanted && !r.report.Empty {
 		r.noteStranger((&clusterid.StrangerError{Server: "the leading master", Theirs: theirs, Own: own}).Error() +
 			": correct -master. If the metadata is meant for those masters, start once with -acceptStore=" + theirs.String())
 		return false

@@ -90,6 +90,15 @@ type pair struct {
 	promised Instant // until when what was promised to the other holds
 	released uint64  // life of the other that has ended
 	lifeSeq  uint64  // seq when life was last raised
+
+	isShared   bool    // two processes have had the other's name at once
+	promisedTo uint64  // the life that got the last promise
+	toEarlier  Instant // until when the promises to the lives before that hold
+}
+
+// bindsBeyond reports whether another process than this life may still rely on a promise.
+func (p *pair) bindsBeyond(life uint64, now Instant) bool {
+	return p.isShared && (now < p.toEarlier || life != p.promisedTo && now < p.promised)
 }
 
 // hear notes a life of the other server.
@@ -275,9 +284,12 @@ func (l *Leases) Receive(from Server, m LeaseMessage, now Instant, uncovered fun
 		}
 	case LeaseRelease:
 		if m.Life > p.released {
-			p.released, p.promised = m.Life, 0
+			p.released = m.Life
 			p.granted.Store(0)
-			p.gone.Store(true)
+			if !p.bindsBeyond(m.Life, now) {
+				p.promised = 0
+				p.gone.Store(true)
+			}
 		}
 	case LeaseAnswer:
 		asked := p.asked[m.Seq%uint64(len(p.asked))]
@@ -288,7 +300,7 @@ func (l *Leases) Receive(from Server, m LeaseMessage, now Instant, uncovered fun
 			// A life that has ended can't answer an ask that was made after the next life began. So the higher life was another directory,
 			// which used this name until the masters gave it its own. Asks go to the address on record, so the owner is who answers.
 			p.life.Store(m.Life)
-			p.lifeSeq, p.released = p.seq, min(p.released, m.Life-1)
+			p.lifeSeq, p.released, p.isShared = p.seq, min(p.released, m.Life-1), true
 			p.gone.Store(false)
 		}
 		if !m.Granted {
@@ -325,6 +337,9 @@ func (l *Leases) answer(p *pair, m LeaseMessage, now Instant) LeaseMessage {
 		return a
 	}
 	a.Granted = true
+	if m.Life != p.promisedTo {
+		p.promisedTo, p.toEarlier = m.Life, p.promised
+	}
 	p.promised = max(p.promised, now+l.times.Lease)
 	return a
 }

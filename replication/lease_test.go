@@ -167,4 +167,9 @@ func TestLeaseAfterAnotherDirectoryUsedTheName(t *testing.T) {
 	if p.ask(); !isAnswered() || !p.a.with("b").covers(0, p.now, p.a.times) {
 		t.Fatal("the owner of the name is still ignored")
 	}
+	p.a.Receive("b", LeaseMessage{Kind: LeaseAsk, Life: p.b.life, Listed: true}, p.now, nil)
+	p.a.Receive("b", LeaseMessage{Kind: LeaseRelease, Life: 1 << 30}, p.now, nil)
+	if with := p.a.with("b"); with.promised <= p.now || with.gone.Load() {
+		t.Fatal("the other directory's release has ended the promise to the owner")
+	}
 }

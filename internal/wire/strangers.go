@@ -20,8 +20,11 @@ type Appeal struct {
 	Missed []string `json:"missed,omitempty"`
 	// Brought says that the operator has given the server only other masters than it had.
 	Brought bool `json:"brought,omitempty"`
-	// OlderName is the name of a volume server whose directories were last pinned by a release up to 0.7.0.
-	OlderName string `json:"olderName,omitempty"`
+	// Settled says that masters of its own store have accepted the volume server since its start.
+	Settled bool `json:"settled,omitempty"`
+	// OlderName and OlderIdentity are set by a volume server whose directories were last pinned by a release up to 0.7.0.
+	OlderName     string `json:"olderName,omitempty"`
+	OlderIdentity string `json:"olderIdentity,omitempty"`
 }
 
 // AppealVerdict has either of its fields.

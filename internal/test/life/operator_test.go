@@ -175,10 +175,7 @@ func (l *life) backUp([]string) {
 
 // restore restores the last backup on an empty machine, and reads everything there.
 func (l *life) restore([]string) {
-	trial := l.newStore("trial")
-	trial.secretFile, trial.givesFile = l.home.secretFile, true
-	trial.addDisk(fmt.Sprint("r", len(l.everyMachine)))
-	m := trial.machines[0]
+	trial, m := l.otherStore()
 	_, err := trial.tool("restore", "-from="+l.point.target, m.dirsFlag())
 	l.must(err)
 	trial.start(m)

@@ -14,12 +14,11 @@ import (
 	"slices"
 )
 
-// storeInPlaceOf returns an empty store at the address of a stopped machine, with the same secret.
-func (l *life) storeInPlaceOf(m *machine) (*store, *machine) {
+// otherStore returns an empty store of one machine, with the same secret.
+func (l *life) otherStore() (*store, *machine) {
 	other := l.newStore("other")
 	other.secretFile, other.givesFile = l.home.secretFile, true
 	other.addDisk(fmt.Sprint("r", len(l.everyMachine)))
-	other.machines[0].node = m.node
 	return other, other.machines[0]
 }
 
@@ -27,7 +26,8 @@ func (l *life) storeInPlaceOf(m *machine) (*store, *machine) {
 // The other machines write meanwhile, and those writes must outlive the trial.
 func (l *life) tryBackupAt(m *machine) {
 	defer l.clients.hold()()
-	trial, in := l.storeInPlaceOf(m)
+	trial, in := l.otherStore()
+	in.node = m.node
 	_, err := trial.tool("restore", "-from="+l.point.target, in.dirsFlag())
 	l.must(err)
 	trial.start(in)
@@ -45,12 +45,12 @@ func (l *life) tryBackupAt(m *machine) {
 	each(http.MethodGet, nil, http.StatusOK)
 }
 
-var strangerRefused = regexp.MustCompile(`belongs to the store|another store|another machine|stores are never merged`)
+var strangerRefused = regexp.MustCompile(`belongs to the store|has the files of another server`)
 
-// tryStrangersDisk starts a stopped machine with one more disk, on which another store has run at the same address. It stops the machine again.
+// tryStrangersDisk starts a stopped machine with one more disk, on which another store has run. It stops the machine again.
 func (l *life) tryStrangersDisk(m *machine) {
 	defer l.clients.hold()()
-	other, in := l.storeInPlaceOf(m)
+	other, in := l.otherStore()
 	other.start(in)
 	l.await("the other store takes a write", patience, func() error {
 		return other.send(filePort, 0, http.MethodPut, "/strange", make([]byte, 100_000)).Want(http.StatusCreated)

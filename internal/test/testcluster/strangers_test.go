@@ -261,7 +261,7 @@ func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 	if a := s3Do(m.s3, http.MethodPut, "/photos/new", noise(100_000)); a.Status == http.StatusOK {
 		t.Error("the metadata of one store names a blob of another store")
 	}
-	for i, flag := range []string{acceptFlag.FindString(out), "-acceptStore="} {
+	for i, flag := range []string{acceptFlag.FindString(out), "-acceptStore=", "-acceptStore=1111111111111111"} {
 		m.Term()
 		m.Restart(flag)
 		c.putObjects(m.s3, fmt.Sprint("/later", i))
@@ -286,6 +286,27 @@ func TestEmptyMasterInheritsItsStore(t *testing.T) {
 		if now := storeOf(t, v.Dir); now != id {
 			t.Fatalf("start %d: the store has changed from %s to %s", i, id, now)
 		}
+	}
+}
+
+// That release pins the cluster id of the empty master, and not the store id.
+func TestRealMasterReturnsToAVolumeServerOfRelease070(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	m := c.StartMaster()
+	v := c.StartVolumeAt(testcluster.Place{Addr: testcluster.FreeAddr(t), Program: []string{releases.Program(t, "0.7.0")}})
+	c.WaitWritable()
+	fid, id := wantAnswer(t, submit(t, m.URL("/submit"), "a.txt", "kept"), http.StatusCreated, "").Field(t, "fid"), storeOf(t, v.Dir)
+	for _, mdir := range []string{t.TempDir(), m.Dir} {
+		m.Term()
+		m.Restart("-mdir=" + mdir)
+		testcluster.WaitFor(t, "the server follows", func() error {
+			if now := storeOf(t, v.Dir); (now == id) != (mdir == m.Dir) {
+				return fmt.Errorf("it has pinned %s", now)
+			}
+			return nil
+		})
+		readLast(t, m, map[string]string{fid: "kept"})
 	}
 }
 

@@ -116,7 +116,7 @@ func (cl *Controller) tryDelete(id blob.VolumeID) error {
 	}
 	left := 0
 	for _, member := range v.Members {
-		if cl.Gone.has(id, member) || cl.term.LossOf(member) != node.NotLost { // if a lost server returns, DeleteLeftovers finds its copy
+		if cl.Gone.has(id, member) || cl.term.LossOf(member) != node.NotLost { // if a lost server returns, its copy is an orphan replica
 			continue
 		}
 		server := string(member)

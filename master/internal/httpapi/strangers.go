@@ -40,7 +40,7 @@ func isAddress(text string) bool {
 // admitOlder checks the store of a volume server of a release up to 0.7.0, before its report has any effect. Such a server names only its
 // cluster, and its heartbeat counts as an appeal. t is nil on a follower.
 func (api *Server) admitOlder(t *leadership.Leader, hb *wire.Heartbeat) error {
-	a := wire.Appeal{Store: clusterid.LineOf(hb.Cluster), Server: cmp.Or(hb.Address, hb.URL), OlderName: hb.URL,
+	a := wire.Appeal{Store: clusterid.LineOf(hb.Cluster), Server: cmp.Or(hb.Address, hb.URL), OlderName: hb.URL, OlderIdentity: hb.Identity,
 		Empty: hb.Held == 0 && len(hb.Volumes) == 0 && !slices.ContainsFunc(hb.Disks, func(d wire.Disk) bool { return d.Shards > 0 })}
 	switch {
 	case !api.node.Lineage.IsStranger(a.Store):

@@ -36,7 +36,7 @@ type standing struct {
 	isBlank, isHeir bool
 	isWholeServer   bool // they are part of weed server
 	hasWanted       bool // the operator has named their store
-	awaitsSender    bool
+	knowsSender     bool // they await the server, or its directories own its name
 }
 
 type ruling int
@@ -50,20 +50,20 @@ const (
 func (s standing) rule(a *wire.Appeal) ruling {
 	// Otherwise these masters may be one of several that has lost its directory, or a trial at its address.
 	areSuccessors := !slices.ContainsFunc(a.Missed, func(master string) bool { return !slices.Contains(s.members, master) })
-	// A new weed server is a new store, and that is how the trial of a backup begins.
-	mayInherit := s.isBlank && !s.hasWanted && (!s.isWholeServer || slices.Contains(s.members, a.Beside))
+	// A new weed server is a new store, and that is how the trial of a backup begins. A separate filer may just have been left running.
+	mayInherit := s.isBlank && !s.hasWanted && (!s.isWholeServer && !a.Metadata || slices.Contains(s.members, a.Beside))
 	switch {
 	case !areSuccessors && !a.Brought:
 		return refuse
-	case s.awaitsSender:
-		// The store has lost its masters under an older release, while this server was away. The other servers have changed their id then.
+	case s.knowsSender:
+		// An older release has pinned the masters that it followed last, and the store has had other masters since.
 		return repin
 	case mayInherit && !a.Empty && (!a.Metadata || !s.isHeir):
 		return inherit
 	case mayInherit && !a.Metadata && areSuccessors && !s.isHeir:
 		// An empty volume server remembers the servers that have the data, and these must still be accepted after the first write.
 		return inherit
-	case a.Empty:
+	case a.Empty && !a.Settled: // or a trial would fill an empty server of the real store
 		return repin
 	}
 	return refuse
@@ -92,7 +92,8 @@ func (s *Strangers) standing(a *wire.Appeal) standing {
 	record, isKnown := t.Machine.Server(state.ServerID(a.OlderName))
 	now := standing{isBlank: t.Lineage.IsBlank(), isHeir: t.Lineage.Inherited() != 0, isWholeServer: t.Cfg.IsWholeServer, hasWanted: t.Cfg.AcceptStore != 0}
 	// An heir has the id of the servers that it awaits.
-	now.awaitsSender = isKnown && !node.HasReported(record) && !now.isHeir
+	now.knowsSender = isKnown && !node.HasReported(record) && !now.isHeir ||
+		a.OlderIdentity != "" && t.Owners.Of(state.ServerID(a.OlderName)) == a.OlderIdentity
 	for _, member := range t.Store.Members() {
 		now.members = append(now.members, member.ID)
 	}

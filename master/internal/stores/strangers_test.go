@@ -36,10 +36,13 @@ func TestRulingsOnAppeals(t *testing.T) {
 		{"an empty server is used again", blank, wire.Appeal{Empty: true, Missed: others, Brought: true}, repin},
 		{"an empty server overrides no offer", blankHeir, wire.Appeal{Empty: true}, repin},
 		{"volumes override an offer", blankHeir, wire.Appeal{}, inherit},
-		{"names override no offer", blankHeir, wire.Appeal{Metadata: true}, refuse},
-		{"names without volumes", blank, wire.Appeal{Metadata: true}, inherit},
+		{"names override no offer", blankHeir, wire.Appeal{Metadata: true, Beside: "a:1"}, refuse},
+		{"the own names of weed server, without volumes", whole, wire.Appeal{Metadata: true, Beside: "a:1"}, inherit},
+		{"a filer that was left running", blank, wire.Appeal{Metadata: true}, refuse},
+		{"a trial, and an empty server that runs", used, wire.Appeal{Empty: true, Settled: true}, refuse},
+		{"that server after a restart", used, wire.Appeal{Empty: true}, repin},
 		{"empty metadata", blank, wire.Appeal{Metadata: true, Empty: true}, repin},
-		{"away while an older release lost its masters", standing{awaitsSender: true}, wire.Appeal{}, repin},
+		{"away while an older release lost its masters", standing{knowsSender: true}, wire.Appeal{}, repin},
 	} {
 		c.masters.members = []string{"a:1"}
 		if got := c.masters.rule(&c.appeal); got != c.want {

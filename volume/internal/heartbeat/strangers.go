@@ -79,7 +79,7 @@ func (h *Reporter) appeal(ctx context.Context, to *clusterid.StrangerError) (ver
 		return wire.AppealVerdict{Store: to.Theirs}
 	}
 	a := h.cluster.appeal(to.Server)
-	a.Server, a.Empty = h.cfg.URL, h.cluster.isEmpty()
+	a.Server, a.Empty, a.Settled = h.cfg.URL, h.cluster.isEmpty(), h.LastKey() != 0 // only a leader that accepts the server sends a key
 	ctx, cancel := context.WithTimeout(ctx, h.report.Timeout())
 	defer cancel()
 	switch err := h.reporting.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict); {
@@ -115,7 +115,7 @@ func (m *membership) appeal(master string) wire.Appeal {
 	a := wire.Appeal{Store: m.pin.Line(), Beside: m.pin.Beside, Brought: m.isBrought(),
 		Missed: slices.DeleteFunc(slices.Clone(m.kept.Masters), func(own string) bool { return own == master })}
 	if m.kept.Store == 0 {
-		a.OlderName = m.node.Self.Name
+		a.OlderName, a.OlderIdentity = m.node.Self.Name, m.node.Self.ID
 	}
 	return a
 }
