@@ -93,7 +93,7 @@ func TestRelease030OpensWhatWasRestoredIntoANewStore(t *testing.T) {
 	s.restoreIntoRunning(c)
 	m := c.all[0]
 	m.Term()
-	m.at.Wrap = old
+	m.at.Wrap, m.at.Program = old, nil // a release has no seam for the clock of the freeze
 	c.alone(m, "-secretFile="+c.secret)
 	s.checkVault()
 }
