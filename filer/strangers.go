@@ -47,10 +47,13 @@ func (r *storeReporter) follows(verdict *wire.StoreVerdict) bool {
 	if r.stranger = ""; theirs != 0 && theirs != own {
 		r.pin.Set(theirs)
 	}
+	r.pin.SetRefusal("")
 	return true
 }
 
+// noteStranger closes the server. Deletions and small objects need no master, so the clients of a trial would otherwise change the real metadata.
 func (r *storeReporter) noteStranger(reason string) {
+	r.pin.SetRefusal("the metadata of this server belongs to another store than its masters: see weed status")
 	if reason != r.stranger {
 		r.stranger = reason
 		r.log.Error("the masters belong to another store", "reason", reason)

@@ -81,7 +81,21 @@ type Pin struct {
 	// Beside is the address of the master that the same weed server runs, if the pin comes from that server's own directories.
 	Beside string
 
-	source atomic.Pointer[func() Line]
+	source  atomic.Pointer[func() Line]
+	refusal atomic.Pointer[string]
+}
+
+// SetRefusal closes the server to clients, because it finds only the masters of another store. "" opens it again.
+func (p *Pin) SetRefusal(reason string) { p.refusal.Store(&reason) }
+
+// Refusal returns why the server is closed, or "".
+func (p *Pin) Refusal() string {
+	if p != nil {
+		if reason := p.refusal.Load(); reason != nil {
+			return *reason
+		}
+	}
+	return ""
 }
 
 // Set pins a line.

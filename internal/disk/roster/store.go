@@ -3,7 +3,6 @@ package roster
 import (
 	"cmp"
 	"fmt"
-	"path"
 
 	"weed/internal/cluster/clusterid"
 )
@@ -30,8 +29,8 @@ func (f Finding) CheckStore(server string, store clusterid.Line) error {
 	if !f.Store.Differs(store) || f.Server != "" && f.Server == server {
 		return nil
 	}
-	return fmt.Errorf("the directory %s belongs to the store %s, and other directories of this server to the store %s: leave it out, or empty it. "+
-		"To use it anyway, delete %s", f.Path, f.Store, store, path.Join(f.Path, ClusterName))
+	return fmt.Errorf("the directory %s belongs to the store %s, and other directories of this server to the store %s: "+
+		"give only the directories of one store", f.Path, f.Store, store)
 }
 
 // CheckOneStore refuses directories of several stores, unless none has data. Only the operator knows which store is meant.

@@ -2,6 +2,7 @@ package httpx
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/valyala/fasthttp"
 
@@ -22,8 +23,15 @@ func NamesStore(ctx *fasthttp.RequestCtx) bool {
 	return len(ctx.Request.Header.Peek(wire.HeaderStore)) > 0
 }
 
-// refuseStranger refuses the request of another store's server. It returns the status that it gave, or 0.
+// signsOfLife are served by a server that its masters refuse. A restart would not help it.
+var signsOfLife = []string{"/healthz", "/metrics", "/minio/health/live"}
+
+// refuseStranger refuses the request of another store's server, and the clients that mean another store. It returns the status that it gave, or 0.
 func (s *Server) refuseStranger(ctx *fasthttp.RequestCtx) int {
+	if reason := s.cfg.Guard.Store().Refusal(); reason != "" && !(IsRead(ctx) && slices.Contains(signsOfLife, string(ctx.Path()))) {
+		s.cfg.Refuse(ctx, fasthttp.StatusServiceUnavailable, reason)
+		return fasthttp.StatusServiceUnavailable
+	}
 	if s.cfg.Store == nil {
 		return 0
 	}

@@ -3,6 +3,7 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -204,7 +205,7 @@ func TestDirectoryOfAnotherStoreIsRefused(t *testing.T) {
 
 	for _, dirs := range []string{v.Dir + "," + other.Dir, other.Dir + "," + v.Dir} {
 		v.Process.Restart("-dir=" + dirs)
-		if code := v.Wait(); code != 1 || !strings.Contains(v.Log(), "leave it out") {
+		if code := v.Wait(); code != 1 || !strings.Contains(v.Log(), "give only the directories of one store") {
 			t.Errorf("-dir=%s: exit code %d", dirs, code)
 		}
 	}
@@ -213,6 +214,16 @@ func TestDirectoryOfAnotherStoreIsRefused(t *testing.T) {
 	}
 	v.Restart("-dir=" + v.Dir)
 	readLast(t, m, map[string]string{fid: "own"})
+
+	// Within one file system, the path leads to the stranger without a change of the device.
+	if err := errors.Join(os.Rename(v.Dir, v.Dir+".own"), os.Rename(other.Dir, v.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	waitForText(t, v, "/status", `"missing"`)
+	v.Kill()
+	if err := os.Rename(v.Dir, other.Dir); err != nil || !maps.Equal(before, logsOf(t, other.Dir)) {
+		t.Errorf("the running server has written into the other store's directory (%v)", err)
+	}
 }
 
 var acceptFlag = regexp.MustCompile(`-acceptStore=\w+`)
@@ -258,9 +269,11 @@ func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 
 	m.Restart("-filer.dir=" + filepath.Join(old.dir, "filer"))
 	out := awaitRefusals(t, c.toolFlags(m), storeOf(t, old.dir), "-acceptStore="+storeOf(t, m.dir))
-	if a := s3Do(m.s3, http.MethodPut, "/photos/new", noise(100_000)); a.Status == http.StatusOK {
-		t.Error("the metadata of one store names a blob of another store")
-	}
+	waitForText(t, &testcluster.Server{Addr: m.s3}, "/readyz", "another store")
+	wantAnswer(t, s3Do(m.s3, http.MethodPut, "/photos/small", "needs no master"), http.StatusServiceUnavailable, "")
+	wantAnswer(t, s3Do(m.s3, http.MethodDelete, "/photos/large", ""), http.StatusServiceUnavailable, "")
+	wantAnswer(t, testcluster.Do(http.MethodPut, "http://"+m.filerAt+"/a", "text", s3Login), http.StatusServiceUnavailable, "another store")
+	wantAnswer(t, testcluster.Do(http.MethodGet, "http://"+m.s3+"/healthz", ""), http.StatusOK, "")
 	for i, flag := range []string{acceptFlag.FindString(out), "-acceptStore=", "-acceptStore=1111111111111111"} {
 		m.Term()
 		m.Restart(flag)

@@ -37,6 +37,16 @@ func (l loaded) abort() {
 type anchor struct {
 	marker string
 	device uint64
+	// Another inode may be another directory that was moved here. But some file systems change their inodes, so checkStore decides.
+	inode      atomic.Uint64
+	checkStore func(roster.Finding) error
+}
+
+func inodeOf(info fs.FileInfo) uint64 {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return st.Ino
+	}
+	return 0
 }
 
 func deviceOf(info fs.FileInfo) uint64 {
@@ -54,6 +64,11 @@ func (a *anchor) check(fsys vfs.FS, dir string) error {
 	info, err := fsys.Stat(path.Join(dir, a.marker))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && deviceOf(info) != a.device {
 		return fmt.Errorf("%s: %w", dir, disk.ErrMissing)
+	}
+	if err == nil && inodeOf(info) != a.inode.Load() {
+		if err = a.checkStore(roster.Look(fsys, dir)); err == nil {
+			a.inode.Store(inodeOf(info))
+		}
 	}
 	return err
 }
@@ -107,7 +122,9 @@ func (s *bay) loadOnce() (l loaded) {
 	}
 	for _, marker := range []string{storage.LockName, "."} { // a read-only directory may have no lock
 		if info, err := fsys.Stat(path.Join(s.path, marker)); err == nil {
-			own.Store(&anchor{marker, deviceOf(info)})
+			a := &anchor{marker: marker, device: deviceOf(info), checkStore: s.m.checkStore}
+			a.inode.Store(inodeOf(info))
+			own.Store(a)
 			break
 		}
 	}
