@@ -85,7 +85,7 @@ func (rg *Controller) settlePlace(hb *wire.Heartbeat, at string) (resend bool, e
 		return false, nil // the record of the new server takes the address
 	}
 	if known {
-		if err := rg.checkMoved(hb, at, before); err != nil {
+		if err := rg.checkMoved(hb, before); err != nil {
 			return false, err
 		}
 	}
@@ -156,7 +156,7 @@ func (rg *Controller) checkPresent(hb *wire.Heartbeat, at string, other state.Se
 // checkMoved finds out whether a server has left its former address. If a server with the same directories responds there, the sender is a
 // clone. If another server responds, or the connection is refused, the sender has moved. Without any response, the former address stays
 // valid until the usual heartbeat timeout.
-func (rg *Controller) checkMoved(hb *wire.Heartbeat, at, before string) error {
+func (rg *Controller) checkMoved(hb *wire.Heartbeat, before string) error {
 	who, answered, refused := rg.whoIsAt(before)
 	switch {
 	case answered && who.Identity != "" && who.Identity == hb.Identity && who.Incarnation != hb.Incarnation:
