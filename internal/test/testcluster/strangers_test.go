@@ -219,7 +219,7 @@ func TestDirectoryOfAnotherStoreIsRefused(t *testing.T) {
 	if err := errors.Join(os.Rename(v.Dir, v.Dir+".own"), os.Rename(other.Dir, v.Dir)); err != nil {
 		t.Fatal(err)
 	}
-	waitForText(t, v, "/status", `"missing"`)
+	waitForText(t, v, "/status", "its disk can't be written")
 	v.Kill()
 	if err := os.Rename(v.Dir, other.Dir); err != nil || !maps.Equal(before, logsOf(t, other.Dir)) {
 		t.Errorf("the running server has written into the other store's directory (%v)", err)
