@@ -20,13 +20,16 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 			a.Missed = append(a.Missed, master)
 		}
 	}
-	if to != nil && to.Theirs == r.pin.Wanted {
+	if to == nil {
+		return false
+	}
+	if to.Theirs == r.pin.Wanted {
 		r.pin.Set(to.Theirs)
 		return true
 	}
 	var verdict wire.AppealVerdict
-	if to == nil || r.masters.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict) != nil {
-		return false
+	if r.masters.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict) != nil {
+		verdict = wire.AppealVerdict{Refusal: to.Error()} // masters without a leader are strangers all the same
 	}
 	if verdict.Store == 0 {
 		r.noteStranger(verdict.Refusal)
