@@ -304,6 +304,43 @@ func TestErasureBeyondTheScheme(t *testing.T) {
 	}
 }
 
+// A small volume has all its blobs in one data shard. If that shard survives, giving up deletes nothing, and leaves no garbage.
+func TestErasureBeyondTheSchemeWithoutALostBlob(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	c.StartMaster()
+	for range 3 {
+		c.StartVolume()
+	}
+	f := &codedFiles{t: t, volume: newBlobs(t, c, "cold", "001").volume, filer: c.StartFiler("-collection=cold", "-defaultReplicaPlacement=001")}
+	data := make([]byte, 30_000)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(data)
+	f.content = map[string]string{"/small.bin": string(data)}
+	testcluster.WaitFor(t, "a file is stored", func() error {
+		return testcluster.Do(http.MethodPut, f.filer.URL("/small.bin"), string(data)).Want(http.StatusCreated)
+	})
+	inShell(t, c, "erasure.set -volume="+f.volume+" auto", "is auto now")
+	at := waitCoded(t, c.Volumes, f.volume, 2, 1)
+	empty := at.holder(0)
+	if other := at.holder(1); at.shards[other][0].Bytes < at.shards[empty][0].Bytes {
+		empty = other
+	}
+	replaceDisk(t, empty)
+	replaceDisk(t, at.holder(2))
+	testcluster.WaitFor(t, "the masters know of both losses", func() error { // or they would rebuild the empty shard from nothing
+		if out := shellOf(t, c.Masters[0], "erasure.status"); !strings.Contains(out, " 1/3 ") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	empty.Restart()
+	at.holder(2).Restart()
+	inShell(t, c, "volume.replicate", "All volumes have all their copies")
+	inShell(t, c, "erasure.giveup -yes -volume="+f.volume, "0 lost blobs of volume")
+	waitCoded(t, c.Volumes, f.volume, 2, 1)
+	f.wantAll()
+}
+
 func TestEncodingBesideTheLastRelease(t *testing.T) { encodeBeside(t, releases.Last) }
 
 // encodeBeside has the master of a release encode a volume whose servers are partly of that release. Then the master is upgraded. It

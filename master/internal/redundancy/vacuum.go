@@ -18,6 +18,9 @@ var ErrLater = errors.New("it is vacuumed in the background")
 // IsStarved reports whether a volume lacks a copy that needs a vacuum to come back.
 func (c *Controller) IsStarved(id blob.VolumeID) bool { return c.peek(id).outlook.Starved }
 
+// LacksShards reports whether a volume has lost more shards than its scheme survives.
+func (c *Controller) LacksShards(id blob.VolumeID) bool { return c.peek(id).outlook.Margin < 0 }
+
 // Vacuum compacts a volume under the lock of its unit. Vacuums of a plain volume may overlap, because their commands can be repeated.
 func (c *Controller) Vacuum(at compaction.Volume) error {
 	end, err := c.admitVacuum(at.ID)

@@ -109,7 +109,7 @@ func (a *automatic) candidates(servers map[string]server) (able []candidate, lac
 		}
 	}
 	slices.Sort(ids)
-	all, now := a.garbage(t.Among(slices.Compact(ids))), t.Now()
+	all, now := a.garbage(t.Among(slices.Compact(ids)), 0), t.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.refused, func(_ blob.VolumeID, r refusal) bool { return now.Sub(r.until) > VacuumRetry })

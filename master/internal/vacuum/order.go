@@ -34,7 +34,7 @@ func (vc *Controller) Now(threshold float64, id blob.VolumeID) ([]SkippedVolume,
 	if id != 0 && len(skipped) > 0 {
 		return nil, fmt.Errorf("%w: volume %d is not vacuumed: %w", node.ErrRefused, id, errUnreported)
 	}
-	vc.vacuum(threshold, vc.garbage(volumes), func(at compaction.Volume, err error) {
+	vc.vacuum(threshold, vc.garbage(volumes, id), func(at compaction.Volume, err error) {
 		mu.Lock()
 		defer mu.Unlock()
 		skipped = append(skipped, skippedOf(at, err))

@@ -90,8 +90,9 @@ func (vc *Controller) vacuum(threshold float64, all []compaction.Volume, passed 
 	})
 }
 
-// garbage returns the volumes of a walk that a vacuum would shrink, or that have lagging copies.
-func (vc *Controller) garbage(over term.Walk) (all []compaction.Volume) {
+// garbage returns the volumes of a walk that a vacuum would shrink, or that have lagging copies. A volume that an operator has named also
+// counts if it lacks too many shards. Only a compaction protects its blobs again, even if the lost shards had none of them.
+func (vc *Controller) garbage(over term.Walk, named blob.VolumeID) (all []compaction.Volume) {
 	over(func(s topology.ServerStatus) {
 		for i := range s.Volumes {
 			info := &s.Volumes[i]
@@ -99,7 +100,7 @@ func (vc *Controller) garbage(over term.Walk) (all []compaction.Volume) {
 			if !ok || !node.Served(v) || string(v.Primary) != s.Name || info.Column.Set != 0 && info.Column.Epoch != v.Epoch {
 				continue
 			}
-			if at := compaction.Of(vc.term, v, info); at.DeletedBytes > 0 || at.Lags {
+			if at := compaction.Of(vc.term, v, info); at.DeletedBytes > 0 || at.Lags || at.Coded && v.ID == named && vc.runner.LacksShards(v.ID) {
 				all = append(all, at)
 			}
 		}
