@@ -11,6 +11,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/state"
+	"weed/topology"
 )
 
 // factsOf returns a quiet volume on the first servers. Each place is a data center and a rack. A third letter says that the server is
@@ -168,17 +169,27 @@ func TestStepsOfACodedVolume(t *testing.T) {
 		"a holder is drained, and no other server is left": {func(f *Facts) {
 			f.Servers[2].Draining, f.Servers[3].Presence = true, Gone
 		}, ""},
-		"nearly empty":           {func(f *Facts) { f.Members[0].LogLength, f.Members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
-		"a holder is away":       {lose(Away), ""},
-		"a list is unknown":      {lose(Unknown), ""},
-		"a holder is gone":       {lose(Gone), "rebuilding shard 2 on s3"},
-		"a holder is empty":      {lose(Ready), "rebuilding shard 2 on s2"},
-		"a shard is damaged":     {func(f *Facts) { f.Shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
-		"too many are lost":      {func(f *Facts) { f.Shards = f.Shards[:2]; f.Shards[1].Code = 8 }, ""},
-		"garbage":                {func(f *Facts) { f.Members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},
-		"garbage, others wait":   {func(f *Facts) { f.Members[0].DeletedByteCount, f.MayExpand = 1<<19, false }, ""},
-		"a long tail":            {func(f *Facts) { f.Members[0].SizeBytes = 3 << 20 }, "compacting it, because much was written since its encoding"},
-		"the volume is unknown":  {func(f *Facts) { f.Volume, f.Members = nil, nil }, ""},
+		"nearly empty":          {func(f *Facts) { f.Members[0].LogLength, f.Members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
+		"a holder is away":      {lose(Away), ""},
+		"a list is unknown":     {lose(Unknown), ""},
+		"a holder is gone":      {lose(Gone), "rebuilding shard 2 on s3"},
+		"a holder is empty":     {lose(Ready), "rebuilding shard 2 on s2"},
+		"a shard is damaged":    {func(f *Facts) { f.Shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
+		"too many are lost":     {func(f *Facts) { f.Shards = f.Shards[:2]; f.Shards[1].Code = 8 }, ""},
+		"garbage":               {func(f *Facts) { f.Members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},
+		"garbage, others wait":  {func(f *Facts) { f.Members[0].DeletedByteCount, f.MayExpand = 1<<19, false }, ""},
+		"a long tail":           {func(f *Facts) { f.Members[0].SizeBytes = 3 << 20 }, "compacting it, because much was written since its encoding"},
+		"the volume is unknown": {func(f *Facts) { f.Volume, f.Members = nil, nil }, ""},
+		"another volume had the removed id": {func(f *Facts) {
+			f.Volume, f.Members, f.Removed = nil, nil, true
+			f.Orphans = []topology.Stray{{At: &topology.Location{Name: "s3"}, Info: wire.VolumeInfo{Code: f.Shards[0].Code}}}
+		}, ""},
+		"another volume has the id, and may be away": {func(f *Facts) {
+			f.Volume.Erasure, f.Members[0].Code, f.Members[1].Code, f.Flag, f.Depleted = nil, 0, 0, state.Policy{}, true
+		}, ""},
+		"no copy is left that reads the shards": {func(f *Facts) {
+			f.Volume.Erasure, f.Members[0].Code, f.Members[1].Code, f.Flag = nil, 0, 0, state.Policy{}
+		}, "deleting an unused shard on s0"},
 		"the volume was removed": {func(f *Facts) { f.Volume, f.Members, f.Removed = nil, nil, true }, "deleting an unused shard on s0"},
 	} {
 		f := codedFacts()

@@ -112,7 +112,7 @@ func (f *Facts) isLeftOver(o *topology.Stray) bool {
 func (d *decision) isSpareShard(p piece) bool {
 	if d.Volume == nil || d.Volume.State == state.Deleting {
 		// Masters that lost their records don't know the volume yet, but its shards may be all that is left of it.
-		return d.Volume != nil || d.Removed
+		return p.code == d.record.Code.ID || (d.Volume != nil || d.Removed) && !d.Blind && !d.orphanNeeds(p.code)
 	}
 	code := &d.record.Code
 	if p.code == code.ID && (p.number < 0 || p.number >= len(code.Holders) || code.Holders[p.number] == p.on.Name) {
@@ -123,6 +123,9 @@ func (d *decision) isSpareShard(p piece) bool {
 	case code.ID != 0 && c.count(intact) < code.Scheme.Data: // with more losses than it survives, any file may help the operator
 		return false
 	case p.code != code.ID && d.orphanNeeds(p.code):
+		return false
+	case d.record.Revision == 0 && (d.Blind || d.Depleted):
+		// These masters have never encoded the volume, so the shard belongs to another volume with its id. That volume's copies may return.
 		return false
 	case p.code != code.ID:
 		// No member can begin to use such a code: a draft was never announced to a member, and all members have left a retired code's generation.
