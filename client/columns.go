@@ -84,7 +84,8 @@ func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID) 
 		return nil, fmt.Errorf("%s: %w", column.URL, errSilent)
 	}
 	return &outgoing{method: method, host: column.URL, path: "/" + text, idempotent: true, fid: text, use: trust.Fragment, watched: watched,
-		header: append(make([]Field, 0, 4), Field{wire.HeaderColumn, strconv.FormatUint(column.Epoch, 10)})}, nil
+		header: append(make([]Field, 0, 5), Field{wire.HeaderColumn, strconv.FormatUint(column.Epoch, 10)},
+			Field{wire.HeaderSet, strconv.FormatUint(set.Set, 10)})}, nil
 }
 
 // Put stores a fragment with its header and further pairs. It succeeds only if the server reports the header's checksum.

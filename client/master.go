@@ -126,6 +126,9 @@ type Member struct {
 	Machine string `json:"Machine,omitempty"`
 	// Foreign says that the master is missing because its directory belongs to another cluster.
 	Foreign bool `json:"Foreign,omitempty"`
+	// Store is the id of a foreign master's store, and WantedStore the id of the responding master's store. Both are empty unless they differ.
+	Store       string `json:"Store,omitempty"`
+	WantedStore string `json:"WantedStore,omitempty"`
 }
 
 // ClusterStatus asks one of the masters who they are and who leads.

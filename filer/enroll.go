@@ -76,8 +76,9 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 	serving, stop := context.WithCancel(ctx)
 	defer stop()
 	refused := make(chan error, 1)
+	asked := pin.Hold()
 	go func() {
-		refused <- r.keepReporting(serving)
+		refused <- r.keepReporting(serving, asked)
 		stop()
 	}()
 	err = serve(serving)
@@ -144,7 +145,7 @@ func (r *storeReporter) awaitVerdict(ctx context.Context) error {
 }
 
 // keepReporting returns nil when ctx ends, or the refusal. It logs no other failure: Backend.watch does.
-func (r *storeReporter) keepReporting(ctx context.Context) error {
+func (r *storeReporter) keepReporting(ctx context.Context, asked func()) error {
 	var sent time.Time
 	for {
 		within, cancel := context.WithTimeout(ctx, watchTime)
@@ -159,9 +160,12 @@ func (r *storeReporter) keepReporting(ctx context.Context) error {
 			// The store may have used up the time of within.
 			sending, cancel := context.WithTimeout(ctx, watchTime)
 			sent, err = time.Now(), r.send(sending)
-			cancel()
+			if cancel(); errors.Is(err, context.DeadlineExceeded) { // a master that hangs must not hide that the others are strangers
+				r.appeal(ctx)
+			}
 		}
 		cancel()
+		asked()
 		if errors.Is(err, ErrEmptyStore) {
 			return err
 		}

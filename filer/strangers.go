@@ -3,6 +3,7 @@ package filer
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
@@ -12,12 +13,15 @@ import (
 func (r *storeReporter) appeal(ctx context.Context) bool {
 	a := wire.Appeal{Store: r.pin.Line(), Server: r.Server, Metadata: true, Empty: r.report.Empty, Beside: r.pin.Beside}
 	var to *clusterid.StrangerError
-	for _, master := range r.addresses {
-		err := r.masters.GetJSON(ctx, master, wire.PathCommands, nil)
-		if stranger, ok := errors.AsType[*clusterid.StrangerError](err); ok {
+	ctx, cancel := context.WithTimeout(ctx, watchTime)
+	defer cancel()
+	for i, err := range r.probeMasters(ctx) {
+		if err == nil {
+			return false // a master of the own store runs
+		} else if stranger, ok := errors.AsType[*clusterid.StrangerError](err); ok {
 			to = stranger
 		} else {
-			a.Missed = append(a.Missed, master)
+			a.Missed = append(a.Missed, r.addresses[i])
 		}
 	}
 	if to == nil {
@@ -37,6 +41,19 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 	}
 	r.pin.Set(verdict.Store)
 	return true
+}
+
+// probeMasters asks all masters at once, and leaves half of the time to the appeal.
+func (r *storeReporter) probeMasters(ctx context.Context) []error {
+	ctx, cancel := context.WithTimeout(ctx, watchTime/2)
+	defer cancel()
+	results := make([]error, len(r.addresses))
+	var probes sync.WaitGroup
+	for i, master := range r.addresses {
+		probes.Go(func() { results[i] = r.masters.GetJSON(ctx, master, wire.PathCommands, nil) })
+	}
+	probes.Wait()
+	return results
 }
 
 // follows reports whether a verdict is of this server's store, and pins that store. Masters of releases up to 0.7.0 refuse no stranger themselves.

@@ -21,6 +21,8 @@ func TestServerClosesBesideStrangersWithoutALeader(t *testing.T) {
 		w.WriteHeader(http.StatusMisdirectedRequest)
 	}))
 	defer stranger.Close()
+	hanging := httptest.NewUnstartedServer(nil)
+	defer hanging.Close()
 	pin := new(clusterid.Pin)
 	pin.Set(1)
 	masters, err := client.New(client.Config{Store: pin.Send})
@@ -28,7 +30,8 @@ func TestServerClosesBesideStrangersWithoutALeader(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer masters.Close()
-	r := &storeReporter{pin: pin, masters: masters, addresses: []string{stranger.Listener.Addr().String()}, log: slog.New(slog.DiscardHandler)}
+	r := &storeReporter{pin: pin, masters: masters, log: slog.New(slog.DiscardHandler),
+		addresses: []string{hanging.Listener.Addr().String(), stranger.Listener.Addr().String()}}
 	if r.appeal(t.Context()) || pin.Refusal() == "" || pin.Line() != 1 {
 		t.Errorf("the server has the store %v, and the refusal %q", pin.Line(), pin.Refusal())
 	}

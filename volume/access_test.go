@@ -111,3 +111,12 @@ func TestForwardedRequestNamesTheCheckedBlob(t *testing.T) {
 	p.nodes[0].get("/3,02637037d6").want(200)
 	p.nodes[0].get("/3,03637037d6").want(404)
 }
+
+// The primary's address may have gone to a server with a stale copy, which would acknowledge the write.
+func TestForwardedWriteReachesOnlyThePrimary(t *testing.T) {
+	p, other := pairUpWith(t, "", func(int, *Config) {}), start(t, func(*Config) {})
+	p.nodes[1].do("PUT", "/3,02637037d6?server=any", "a client names no server").want(201)
+	p.nodes[1].node.Places.Store(&wire.Places{Addresses: map[string]string{p.nodes[0].addr: other.addr}})
+	p.nodes[1].do("PUT", "/3,03637037d6", "astray").want(503)
+	other.get("/3,03637037d6").want(404)
+}

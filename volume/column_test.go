@@ -90,7 +90,7 @@ func TestColumnTakesOnlyItsOwnFragments(t *testing.T) {
 	n.postJSON(wire.PathVolumeCreate, wire.CreateVolume{ID: firstColumn, Column: c}).want(200)
 	s := stripeOf(c, 1, strings.Repeat("this text would be compressed ", 10001))
 	s.put(n, 0).want(201)
-	s.put(n, 0).want(201)
+	s.put(n, 0, wire.HeaderSet, "77").want(201)
 	length := n.columnInfo(0).SizeBytes
 
 	other := stripeOf(c, 1, noise(1000, 1))
@@ -102,6 +102,7 @@ func TestColumnTakesOnlyItsOwnFragments(t *testing.T) {
 		for path, epoch := range map[string]string{s.path(0): "2", s.path(1): "1", fid: "0"} {
 			n.do(method, path, "", wire.HeaderColumn, epoch).want(409).has(wire.HeaderRefusal, string(wire.RefusedOtherColumn))
 		}
+		n.do(method, s.path(0), "", wire.HeaderColumn, "1", wire.HeaderSet, "78").want(409).has(wire.HeaderRefusal, string(wire.RefusedOtherColumn))
 	}
 	n.do("PUT", s.path(0), "x").want(403)
 	n.do("DELETE", s.path(0), "").want(403)

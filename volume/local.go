@@ -17,7 +17,7 @@ func (s *Server) enterLocal() bool {
 	if !s.open.TryRLock() {
 		return false
 	}
-	if s.beat.Estranged() != nil {
+	if s.pin.Refusal() != "" {
 		s.open.RUnlock()
 		return false
 	}

@@ -16,7 +16,8 @@ func (n *node) order(path string, order any) *answer {
 
 func (n *node) judge(orphan *node, order wire.CompareOrphan) (status wire.OrphanStatus) {
 	n.t.Helper()
-	order.ID, order.Server = 3, orphan.addr
+	order.ID, order.Server = 3, orphan.node.Self.Name
+	n.node.Places.Store(&wire.Places{Addresses: map[string]string{order.Server: orphan.addr}})
 	n.order(wire.PathOrphanCompare, order).want(200).json(&status)
 	return status
 }

@@ -203,7 +203,8 @@ func (s *Server) runAs(ctx context.Context, name string) error {
 		Name: "volume", Handler: s.handle, IdleTimeout: s.cfg.IdleTimeout, MaxConns: s.cfg.MaxConns,
 		MaxBodyBytes: s.cfg.FileSizeLimitBytes + blobapi.FormOverheadBytes,
 		Guard:        s.cfg.Guard, Logger: s.cfg.Logger, Access: s.access, Changes: blobapi.Changes, Registry: s.cfg.Registry,
-		Unhandled: s.metrics.CountUnhandled, Store: s.beat.Lines,
+		Unhandled: s.metrics.CountUnhandled,
+		Identity:  httpx.Identity{Store: s.beat.Lines, Name: s.node.Self.Name, Pin: s.pin, HasData: blobapi.IsBlob},
 	})
 	ctx, end := context.WithCancel(ctx)
 	defer end()
@@ -307,10 +308,6 @@ func (s *Server) Addr(ctx context.Context) (net.Addr, error) {
 func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 	path := ctx.Path()
 	if blobapi.IsBlob(path) {
-		if refusal := s.beat.Estranged(); refusal != nil && !httpx.NamesStore(ctx) {
-			httpx.Error(ctx, fasthttp.StatusServiceUnavailable, *refusal)
-			return
-		}
 		s.blobs.Serve(ctx, path)
 		return
 	}

@@ -1,9 +1,25 @@
 package wire
 
-import "weed/internal/cluster/clusterid"
+import (
+	"fmt"
+	"net/url"
+
+	"weed/internal/cluster/clusterid"
+)
 
 // HeaderStore has the store id of the server that sends a request. A server of another store responds with 421, and with its own id in this header.
 const HeaderStore = "Weed-Store"
+
+// HeaderServer has the name of the volume server that a forwarded write is for. Any other server responds with 421.
+const HeaderServer = "Weed-Server"
+
+// HeaderSet has the random id of the set that a fragment belongs to, in decimal. A column of another set refuses the fragment.
+const HeaderSet = "Weed-Set"
+
+// CopyQuery returns the query of a request about the copy of a volume that one server has.
+func CopyQuery(server string, volume uint32) string {
+	return fmt.Sprintf("?volumeId=%d&%s=%s", volume, ServerParam, url.QueryEscape(server))
+}
 
 // PathAppeal is where a server posts an Appeal after a master has refused its store id. The response is an AppealVerdict.
 const PathAppeal = "/internal/appeal"
@@ -32,3 +48,6 @@ type AppealVerdict struct {
 	Store   clusterid.Line `json:"store,omitempty"`   // which the server belongs to from now on
 	Refusal string         `json:"refusal,omitempty"` // sentences for the operator
 }
+
+// Once is put before the name of a server that has no address. The name alone may be the address of another server.
+const Once = "once "

@@ -24,6 +24,9 @@ const (
 	errForeign absence = "it has the files of another server, which are left alone: take it out of the list, or mount an empty disk there"
 )
 
+// IsForeign reports whether the path with an ordinal has the disk of another server.
+func (s *Set) IsForeign(i int) bool { return errors.Is(s.places[i].err, errForeign) }
+
 // A verdict says which disk is at a path.
 type verdict struct {
 	disk  string // "" if none is known

@@ -42,7 +42,8 @@ func (r *reporter) report(ctx context.Context) {
 		if !status.State.Broken() {
 			status = disk.Status{State: disk.Failed, Reason: "its volume server keeps ending: see the log"}
 		}
-		send(server.Address, wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, Drives: r.Disks.Drives(i)}, func(c wire.DiskCommand) error {
+		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, Drives: r.Disks.Drives(i), Foreign: r.Disks.IsForeign(i)}
+		send(server.Address, d, func(c wire.DiskCommand) error {
 			return r.command(ctx, i, c)
 		})
 	}

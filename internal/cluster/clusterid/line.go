@@ -6,7 +6,9 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
+	"time"
 )
 
 // A Line identifies a whole store for life: the manual calls it the store id. It is the part of the store's first cluster id that recoveries keep.
@@ -83,6 +85,25 @@ type Pin struct {
 
 	source  atomic.Pointer[func() Line]
 	refusal atomic.Pointer[string]
+	held    atomic.Pointer[chan struct{}]
+}
+
+// firstWordTime bounds how long clients wait at the start for the masters' verdict. Without masters, what is stored is served all the same.
+const firstWordTime = time.Second
+
+// Hold makes Refusal wait until the server has asked its masters for the first time. The server then calls asked, at least once.
+func (p *Pin) Hold() (asked func()) {
+	held := make(chan struct{})
+	p.held.Store(&held)
+	release := sync.OnceFunc(func() {
+		p.held.CompareAndSwap(&held, nil)
+		close(held)
+	})
+	timer := time.AfterFunc(firstWordTime, release)
+	return func() {
+		timer.Stop()
+		release()
+	}
 }
 
 // SetRefusal closes the server to clients, because it finds only the masters of another store. "" opens it again.
@@ -91,6 +112,9 @@ func (p *Pin) SetRefusal(reason string) { p.refusal.Store(&reason) }
 // Refusal returns why the server is closed, or "".
 func (p *Pin) Refusal() string {
 	if p != nil {
+		if held := p.held.Load(); held != nil {
+			<-*held
+		}
 		if reason := p.refusal.Load(); reason != nil {
 			return *reason
 		}

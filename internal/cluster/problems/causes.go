@@ -3,6 +3,7 @@ package problems
 import (
 	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"weed/client"
@@ -39,7 +40,7 @@ type cause struct {
 }
 
 func hostOf(address string) string {
-	host, _, _ := net.SplitHostPort(address)
+	host, _, _ := net.SplitHostPort(strings.TrimPrefix(address, wire.Once))
 	return host
 }
 

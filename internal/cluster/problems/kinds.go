@@ -4,6 +4,7 @@ package problems
 const (
 	NoLeader            Kind = "no_leader"
 	NoLeaderOnDisks     Kind = "no_leader_on_disks"
+	NoLeaderAmongOthers Kind = "no_leader_among_others"
 	VolumesUnreadable   Kind = "volumes_unreadable"
 	StripesUnreadable   Kind = "stripes_unreadable"
 	VolumesUnsynced     Kind = "volumes_unsynced"
@@ -33,6 +34,7 @@ const (
 	StateDiskBroken     Kind = "state_disk_broken"
 	OnlyCopyDiskBroken  Kind = "only_copy_disk_broken"
 	DiskBroken          Kind = "disk_broken"
+	DiskForeign         Kind = "disk_foreign"
 	DiskRemoved         Kind = "disk_removed"
 	ServerDown          Kind = "server_down"
 	MasterForeign       Kind = "master_foreign"

@@ -45,7 +45,7 @@ func ofMasters(s *client.ClusterStatus, now time.Time) (all []Problem) {
 		if m.Machine != "" {
 			leaderless = NoLeaderOnDisks
 		}
-		f := Fields{"server": m.Address, "trouble": m.Trouble}
+		f := Fields{"server": m.Address, "trouble": m.Trouble, "subject": m.Store, "store": m.WantedStore}
 		if m.Trouble != "" {
 			all = append(all, New(MasterUnfit, f).unsafeIf(m.Voter))
 		}
@@ -59,6 +59,9 @@ func ofMasters(s *client.ClusterStatus, now time.Time) (all []Problem) {
 	if f := (Fields{}); s.Leader == "" {
 		if voters > 0 { // there are none before the first election
 			f["majority"], f["voters"] = amount.Number(voters/2+1), amount.Number(voters)
+		}
+		if slices.ContainsFunc(all, func(p Problem) bool { return p.Kind == MasterForeign }) { // a recovery would throw the real masters away
+			leaderless = NoLeaderAmongOthers
 		}
 		all = append(all, New(leaderless, f))
 	}

@@ -121,6 +121,8 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
 	}
 	kind := DiskBroken
 	switch {
+	case d.Foreign:
+		kind = DiskForeign
 	case d.Use == wire.DiskRemoved:
 		kind = DiskRemoved
 	case d.HoldsState && len(l.masters.Members) > 1: // a server that has its state open refuses disk.drain, disk.forget and disk.replace

@@ -96,11 +96,16 @@ var faults = map[Kind]func(*store){
 	StateDiskBroken:     withDisk(wire.Disk{State: "failed", HoldsState: true, Volumes: 1}),
 	OnlyCopyDiskBroken:  withDisk(wire.Disk{State: "read-only", Volumes: 1}),
 	DiskBroken:          withDisk(wire.Disk{State: "failed", Volumes: 2, Computable: 2}),
+	DiskForeign:         withDisk(wire.Disk{State: "missing", Foreign: true}),
+	NoLeaderAmongOthers: func(s *store) { s.Leader, s.Members[0].MissingSeconds, s.Members[0].Foreign = "", 1, true },
 	DiskRemoved:         withDisk(wire.Disk{State: "missing", Use: wire.DiskRemoved}),
 	ServerDown:          func(s *store) { s.Servers[0].DownSince, s.Servers[0].Volumes = 1, 3 },
-	MasterForeign:       func(s *store) { s.Members[0].MissingSeconds, s.Members[0].Foreign = 1, true },
-	MasterDown:          func(s *store) { s.Members[0].MissingSeconds = 1 },
-	RepairStuck:         func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkRepair, Stuck: "add a disk"}} },
+	MasterForeign: func(s *store) {
+		m := &s.Members[0]
+		m.MissingSeconds, m.Foreign, m.Store, m.WantedStore = 1, true, "00000000000000aa", "00000000000000bb"
+	},
+	MasterDown:  func(s *store) { s.Members[0].MissingSeconds = 1 },
+	RepairStuck: func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkRepair, Stuck: "add a disk"}} },
 	CopiesMissing: func(s *store) {
 		withTrouble(wire.TroubleCopyMissing, 0, 5)(s)
 		withTrouble(wire.TroubleShardMissing, 0, 6)(s)

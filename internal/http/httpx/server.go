@@ -15,7 +15,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/valyala/fasthttp"
 
-	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/live"
 	"weed/internal/http/tcpwatch"
 )
@@ -70,9 +69,8 @@ type Config struct {
 	Raft func(net.Conn)
 	// Access says who may send a request if there is a secret; nil = AccessSecret for all. An error refuses it, and says why.
 	Access func(ctx *fasthttp.RequestCtx) (Access, error)
-	// Store returns the id of the server's store, and an earlier id that still counts, or 0. Requests that name another store get 421.
-	// Default: the id in a request is ignored.
-	Store func() (own, former clusterid.Line)
+	// Identity says which requests are meant for this server.
+	Identity Identity
 	// Unhandled gets each response that this package has made in place of Handler and Expect, also after a panic, so that the
 	// server can count it. Default: nothing is done.
 	Unhandled func(ctx *fasthttp.RequestCtx)

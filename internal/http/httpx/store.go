@@ -1,6 +1,8 @@
 package httpx
 
 import (
+	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -23,28 +25,61 @@ func NamesStore(ctx *fasthttp.RequestCtx) bool {
 	return len(ctx.Request.Header.Peek(wire.HeaderStore)) > 0
 }
 
+// An Identity says who a server is. Its address does not say that, because another store or another disk may have had the address before.
+type Identity struct {
+	// Store returns the id of the server's store, and an earlier id that still counts, or 0. Default: the id in a request is ignored.
+	Store func() (own, former clusterid.Line)
+	// Name is the name of a volume server. Default: the addressee of a request is ignored.
+	Name string
+	// Pin closes the server to clients while it finds only the masters of another store. Default: the pin of the guard.
+	Pin *clusterid.Pin
+	// HasData reports whether the pin closes a path. Default: it closes all but the signs of life.
+	HasData func(path []byte) bool
+}
+
 // signsOfLife are served by a server that its masters refuse. A restart would not help it.
 var signsOfLife = []string{"/healthz", "/metrics", "/minio/health/live"}
 
-// refuseStranger refuses the request of another store's server, and the clients that mean another store. It returns the status that it gave, or 0.
+// refuseStranger refuses a request that is meant for another store or another server. It returns the status that it gave, or 0.
 func (s *Server) refuseStranger(ctx *fasthttp.RequestCtx) int {
-	if reason := s.cfg.Guard.Store().Refusal(); reason != "" && !(IsRead(ctx) && slices.Contains(signsOfLife, string(ctx.Path()))) {
-		s.cfg.Refuse(ctx, fasthttp.StatusServiceUnavailable, reason)
-		return fasthttp.StatusServiceUnavailable
+	refuse := func(status int, reason string) int {
+		s.cfg.Refuse(ctx, status, reason)
+		return status
 	}
-	if s.cfg.Store == nil {
-		return 0
+	id := &s.cfg.Identity
+	if id.Store != nil && NamesStore(ctx) {
+		theirs, err := clusterid.ParseLine(ctx.Request.Header.Peek(wire.HeaderStore))
+		if err != nil {
+			return refuse(fasthttp.StatusBadRequest, wire.HeaderStore+": "+err.Error())
+		}
+		if own, former := id.Store(); theirs.Differs(own) && theirs != former {
+			defer ctx.Response.Header.Set(wire.HeaderStore, own.String())
+			return refuse(fasthttp.StatusMisdirectedRequest, fmt.Sprintf("this server belongs to the store %s, and the request is for the store %s", own, theirs))
+		}
+	} else if id.closes(ctx) { // the clients of the other store come here, with names and file ids that mean other data
+		if reason := cmp.Or(id.Pin, s.cfg.Guard.Store()).Refusal(); reason != "" {
+			return refuse(fasthttp.StatusServiceUnavailable, reason)
+		}
 	}
-	theirs, err := clusterid.ParseLine(ctx.Request.Header.Peek(wire.HeaderStore))
-	if err != nil {
-		s.cfg.Refuse(ctx, fasthttp.StatusBadRequest, wire.HeaderStore+": "+err.Error())
-		return fasthttp.StatusBadRequest
+	if id.Name != "" {
+		if to := addresseeOf(ctx); len(to) > 0 && string(to) != id.Name {
+			return refuse(fasthttp.StatusMisdirectedRequest, fmt.Sprintf("another volume server responds at this address: the request is for %.300s", to))
+		}
 	}
-	own, former := s.cfg.Store()
-	if !theirs.Differs(own) || theirs == former {
-		return 0
+	return 0
+}
+
+func (id *Identity) closes(ctx *fasthttp.RequestCtx) bool {
+	if id.HasData != nil {
+		return id.HasData(ctx.Path())
 	}
-	s.cfg.Refuse(ctx, fasthttp.StatusMisdirectedRequest, fmt.Sprintf("this server belongs to the store %s, and the request is for the store %s", own, theirs))
-	ctx.Response.Header.Set(wire.HeaderStore, own.String())
-	return fasthttp.StatusMisdirectedRequest
+	return !IsRead(ctx) || !slices.ContainsFunc(signsOfLife, func(path string) bool { return path == string(ctx.Path()) })
+}
+
+// addresseeOf returns the name of the server that a request is for. Outside of the servers' own routes, the query belongs to the client.
+func addresseeOf(ctx *fasthttp.RequestCtx) []byte {
+	if bytes.HasPrefix(ctx.Path(), []byte("/internal/")) {
+		return ctx.QueryArgs().Peek(wire.ServerParam)
+	}
+	return ctx.Request.Header.Peek(wire.HeaderServer)
 }

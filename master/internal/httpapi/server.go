@@ -70,7 +70,7 @@ func New(cfg Config, n *node.Node, ls *leadership.Watcher, leftovers *submit.Lef
 
 // Routes returns cfg with the handlers of the master and of its console.
 func (api *Server) Routes(cfg httpx.Config) httpx.Config {
-	cfg.Handler, cfg.Access, cfg.Changes, cfg.Store = api.Route, accessOf, changes, api.node.Machine.Lines
+	cfg.Handler, cfg.Access, cfg.Changes, cfg.Identity.Store = api.Route, accessOf, changes, api.node.Machine.Lines
 	return withConsole(cfg, api.cfg.Console)
 }
 

@@ -24,13 +24,23 @@ type MemberReport struct {
 	MissingSeconds int64  `json:",omitempty"`
 	Reason         string `json:",omitempty"`
 	Foreign        bool   `json:",omitempty"` // its directory belongs to another cluster
+	Store          string `json:",omitempty"` // of a foreign member, if that is another store
+	WantedStore    string `json:",omitempty"` // of the responding master, in that case
 	// Trouble says why the cluster can't count on a member that responds, and TroubleSeconds for how long.
 	Trouble        string `json:",omitempty"`
 	TroubleSeconds int64  `json:",omitempty"`
 }
 
 // Members lists the masters in the order in which they joined; it is empty before there is a cluster.
-func (ls *Watcher) Members() []MemberReport { return ReportMembers(ls.node.Store) }
+func (ls *Watcher) Members() []MemberReport {
+	reports, own := ReportMembers(ls.node.Store), ls.node.Line()
+	for i := range reports {
+		if r := &reports[i]; r.Foreign && ls.node.Lineage.MetAt(r.Address).Differs(own) {
+			r.Store, r.WantedStore = ls.node.Lineage.MetAt(r.Address).String(), own.String()
+		}
+	}
+	return reports
+}
 
 // ReportMembers is Watcher.Members for a store.
 func ReportMembers(store *raftstore.Store) []MemberReport {
@@ -76,7 +86,7 @@ func Advise(members []MemberReport, led bool) (advice []string) {
 			missing++
 		}
 	}
-	if !led && voters-missing <= voters/2 {
+	if !led && voters-missing <= voters/2 && !slices.ContainsFunc(members, func(m MemberReport) bool { return m.Foreign }) {
 		advice = append(advice, fmt.Sprintf("%d of the %d masters that vote must be up: if too many are lost permanently, weed master.recover creates a new cluster from a "+
 			"remaining master (weed recover for a weed server)", voters/2+1, voters))
 	}

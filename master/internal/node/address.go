@@ -64,9 +64,6 @@ func (n *Node) pathFor(server, path string) string {
 	return wire.CommandPath(path, server, n.ClusterID().String())
 }
 
-// once is put before the name of a server that has no address. The name alone may be the address of another server.
-const once = "once "
-
 // LastAddressOf is AddressOf for messages. If another server has taken over the address, it returns the server's name instead.
 // A replaced server keeps the address, because to the operator it is the server that runs there, with an empty disk.
 func (n *Node) LastAddressOf(server state.ServerID) string {
@@ -76,12 +73,12 @@ func (n *Node) LastAddressOf(server state.ServerID) string {
 	if s, ok := n.Machine.Server(server); ok && LossIn(s) == Emptied {
 		return PublicAddress(s)
 	}
-	return once + string(server)
+	return wire.Once + string(server)
 }
 
 // MeantServer returns the volume server that an operator has typed as LastAddressOf shows it.
 func (n *Node) MeantServer(typed string) state.ServerID {
-	if name, ok := strings.CutPrefix(typed, once); ok {
+	if name, ok := strings.CutPrefix(typed, wire.Once); ok {
 		return state.ServerID(name)
 	}
 	return n.Machine.Places().ServerAt(n.MeantAddress(typed))

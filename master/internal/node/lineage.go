@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,6 +29,7 @@ const claimLasts = 10 * time.Second
 
 // Lineage decides which cluster a master belongs to, and whether that cluster still counts.
 type Lineage struct {
+	met       sync.Map // see MetAt
 	node      *Node
 	Objection atomic.Pointer[objection]
 }
@@ -76,8 +78,16 @@ func (l *Lineage) Admit(version int) error {
 	return nil
 }
 
+// MetAt returns the store of the foreign master that has last responded at an address, or 0.
+func (l *Lineage) MetAt(address string) clusterid.Line {
+	found, _ := l.met.Load(address)
+	line, _ := found.(clusterid.Line)
+	return line
+}
+
 // Meet checks the cluster id of a former member, and gives up if that member's cluster supersedes this cluster.
 func (l *Lineage) Meet(address, cluster string) {
+	l.met.Store(address, clusterid.LineOf(cluster))
 	other, err := clusterid.Parse(cluster)
 	if err != nil || other.IsZero() {
 		return

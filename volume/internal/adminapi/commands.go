@@ -14,7 +14,6 @@ import (
 	"weed/storage"
 	"weed/volume/internal/core"
 	"weed/volume/internal/disks"
-	"weed/volume/internal/httperr"
 )
 
 // MaxCommandBytes bounds the body of a command.
@@ -22,9 +21,6 @@ const MaxCommandBytes = 64 << 10
 
 // readCommand decodes the command of a master or an operator.
 func (s *handler) readCommand(ctx *fasthttp.RequestCtx, order any) error {
-	if to := ctx.QueryArgs().Peek(wire.ServerParam); len(to) > 0 && string(to) != s.node.Self.Name {
-		return fmt.Errorf("%w: it is for %.300s", httperr.ErrMisdirected, to)
-	}
 	if err := s.cfg.Heartbeat.CheckCommand(string(ctx.QueryArgs().Peek(wire.ClusterParam))); err != nil {
 		return err
 	}

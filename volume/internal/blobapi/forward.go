@@ -27,7 +27,7 @@ const passTimeout = 15 * time.Second
 var notPassedOn = map[string]bool{
 	fasthttp.HeaderHost: true, fasthttp.HeaderConnection: true, fasthttp.HeaderContentLength: true,
 	fasthttp.HeaderTransferEncoding: true, fasthttp.HeaderExpect: true, fasthttp.HeaderTE: true, fasthttp.HeaderUpgrade: true,
-	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true,
+	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true, wire.HeaderServer: true,
 }
 
 // passedOn returns the request to forward to another server, with the header mark and without its body. It has the path as this server has
@@ -67,15 +67,19 @@ func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte
 			ctx.Response.Header.SetBytesKV(name, value)
 		}
 	}
-	request.Header = append(request.Header, client.Field{Name: wire.HeaderWhileConnected, Value: "1"})
+	request.Header = append(request.Header, client.Field{Name: wire.HeaderWhileConnected, Value: "1"}, client.Field{Name: wire.HeaderServer})
+	addressee := &request.Header[len(request.Header)-1].Value
 	within, cancel := context.WithTimeout(context.Background(), passTimeout)
 	defer cancel()
 	for {
 		status := r.Status()
-		request.Host = s.node.AddressOf(status.Config.Primary)
+		request.Host, *addressee = s.node.AddressOf(status.Config.Primary), string(status.Config.Primary)
 		attempt, end := r.WhileMember(within, status.Config.Primary)
 		code, answer, err := s.node.Client.Forward(attempt, &request, nil)
 		end()
+		if err == nil && code == fasthttp.StatusMisdirectedRequest {
+			err = fmt.Errorf("%w: another server has its address", client.ErrNotReached)
+		}
 		if err == nil {
 			if s.node.Troubles.Any() {
 				s.node.Troubles.Note(&primarySilent, request.Host, nil, "primary", request.Host)

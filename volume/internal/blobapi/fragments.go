@@ -29,13 +29,23 @@ func epochOf(ctx *fasthttp.RequestCtx) (uint64, error) {
 	return strconv.ParseUint(string(ctx.Request.Header.PeekCanonical(headerColumn)), 10, 64)
 }
 
+// isOfOtherSet is needed because masters with older records give out volume ids and epochs again. Releases up to 0.7.0 name no set.
+func isOfOtherSet(ctx *fasthttp.RequestCtx, v *replica.Volume) bool {
+	text := ctx.Request.Header.Peek(wire.HeaderSet)
+	if len(text) == 0 {
+		return false
+	}
+	set, err := strconv.ParseUint(string(text), 10, 64)
+	return err != nil || set != 0 && set != v.Column().Set
+}
+
 // admitFragment returns why a request for a fragment is refused. v is nil if the volume is not here.
 func admitFragment(ctx *fasthttp.RequestCtx, v *replica.Volume, op stripe.Operation) error {
 	epoch, err := epochOf(ctx)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w %s: give the epoch of the column as a decimal number", core.ErrParameter, wire.HeaderColumn)
-	case v == nil:
+	case v == nil, isOfOtherSet(ctx, v):
 		return stripe.ErrOtherColumn
 	}
 	// A reopening raises the epochs before the masters record them. The log stays the same, so reads go on.

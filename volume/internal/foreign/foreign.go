@@ -157,7 +157,7 @@ func (ps *Preparations) unmergedCopy(v *replica.Volume, on replication.Server) (
 	if on == "" || v.Placement().Copies() == 1 {
 		return nil, nil
 	}
-	o := &otherCopy{ps, ps.node.AddressOf(on), fmt.Sprintf("%s?volumeId=%d", wire.PathVolumeUnmerged, v.ID())}
+	o := &otherCopy{ps, ps.node.AddressOf(on), wire.PathVolumeUnmerged + wire.CopyQuery(string(on), uint32(v.ID()))}
 	_, err := o.Latest(math.MaxInt64 / 2)
 	if errors.Is(err, client.ErrNotFound) {
 		return nil, nil

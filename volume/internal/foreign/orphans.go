@@ -3,12 +3,15 @@ package foreign
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math/bits"
 	"slices"
 	"time"
 
 	"weed/client"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"
@@ -86,7 +89,7 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 	}
 	ctx, cancel := context.WithTimeout(ps.ctx, core.FetchTimeout)
 	defer cancel()
-	address, query := ps.node.AddressOf(replication.Server(order.Server)), fmt.Sprint("?volumeId=", v.ID())
+	address, query := ps.node.AddressOf(replication.Server(order.Server)), wire.CopyQuery(order.Server, uint32(v.ID()))
 	var theirs wire.OrphanLog
 	if err := ps.node.Client.GetJSON(ctx, address, wire.PathOrphan+query, &theirs); errors.Is(err, client.ErrNotFound) {
 		return c, nil // an older server, or the copy is gone
@@ -99,7 +102,17 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 	records := &otherCopy{ps, address, wire.PathOrphanRecords + query}
 	c.theirs, c.own = fileOffset(theirs.Origin, offset), fileOffset(own.Origin, max(offset, own.Origin.Floor))
 	c.generation = own.Origin
-	if !(sure && ours) && own.Origin == theirs.Origin {
+	switch {
+	case own.Origin != theirs.Origin:
+		// No bytes can be compared, and all histories begin alike. So a copy that was a member in another store is left alone.
+		if ps.isOfOtherStore(theirs.Cluster) {
+			return comparison{verdict: wire.OrphanUnrelated}, nil
+		}
+	case sure && ours:
+		if beginsOtherwise(v, records, offset-own.Origin.Skipped) {
+			return comparison{verdict: wire.OrphanUnrelated}, nil
+		}
+	default:
 		// The histories may be alike by chance, or be missing. The bytes decide.
 		end, isNewCopy := offset-own.Origin.Skipped, sure && theirs.Cluster == ""
 		sure, err = sameBefore(v, records, end)
@@ -133,6 +146,25 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 		c.verdict = wire.OrphanUnproven
 	}
 	return c, nil
+}
+
+func (ps *Preparations) isOfOtherStore(cluster string) bool {
+	theirs := clusterid.LineOf(cluster)
+	return theirs.Differs(clusterid.LineOf(ps.node.Cluster())) && theirs != ps.node.Guard.Store().Line()
+}
+
+// beginsOtherwise reports whether two files of one generation are certainly the logs of two volumes. Masters on older records give out a
+// volume's id and its epochs again, but not its random cookies. A damaged copy has to be repaired, so damage must not count: it leaves
+// zeros, a few flipped bits, or a read error.
+func beginsOtherwise(v *replica.Volume, other *otherCopy, end int64) bool {
+	var own, theirs, lost [4]byte // a record begins with its cookie
+	if same, err := sameBefore(v, other, end); same || err != nil {
+		return false
+	}
+	_, ownErr := v.ReadFile(replication.LogStart, own[:])
+	_, err := other.ReadAt(theirs[:], replication.LogStart)
+	flipped := bits.OnesCount32(binary.BigEndian.Uint32(own[:]) ^ binary.BigEndian.Uint32(theirs[:]))
+	return ownErr == nil && err == nil && own != lost && theirs != lost && flipped > 2
 }
 
 // sameBefore reports whether two files of one generation have the same bytes just before an offset. Those include the time of an append.

@@ -47,9 +47,10 @@ type Reporter struct {
 	taken       atomic.Pointer[[]wire.VolumeInfo] // what the leader has accepted, sorted by id; never changed
 	refused     atomic.Pointer[string]            // why no master takes this server in, nil if none says so
 	cluster     membership                        // of masters, that this server belongs to
-	door        *door
-	hasChoice   atomic.Bool   // see Watched
-	highestKey  atomic.Uint64 // the highest key that masters give out, 0 if none has said so
+	asked       func()                            // ends the hold of the pin
+	heardOwn    bool                              // a master of the own store has responded since the last refusal; owned by Run
+	hasChoice   atomic.Bool                       // see Watched
+	highestKey  atomic.Uint64                     // the highest key that masters give out, 0 if none has said so
 
 	mu      sync.Mutex    // guards learned
 	learned chan struct{} // closed and replaced whenever taken changes
@@ -94,7 +95,6 @@ func (h *Reporter) Reset() {
 	*h = Reporter{
 		cfg: h.cfg, node: h.node, reporting: h.reporting, addScrub: h.addScrub,
 		cluster:   membership{node: h.node, masters: h.cfg.Masters, pin: h.cfg.Pin},
-		door:      new(door),
 		away:      outage.New(h.node.Log, outage.Grace, "no master accepts this server", "a master accepts this server"),
 		wake:      make(chan struct{}, 1),
 		report:    report.New(h.cfg.Masters, h.cfg.Pulse),
@@ -118,8 +118,7 @@ func (h *Reporter) Kick() {
 // Run sends heartbeats until ctx ends, and then says goodbye. It calls end when the masters want the server to stop: see Outcome.
 func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 	h.end = end
-	defer h.door.spoken()
-	defer time.AfterFunc(firstWordTime, h.door.spoken).Stop()
+	defer h.asked()
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	refused := false // by a master, since all were tried

@@ -5,72 +5,50 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"sync"
-	"sync/atomic"
-	"time"
 
 	"weed/client"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 )
 
-// firstWordTime bounds how long clients wait at the start for the first heartbeat. Without masters, what is stored is served all the same.
-const firstWordTime = time.Second
-
-// A door decides on the requests that name no store. If the masters of another store have the addresses of this server's masters,
-// their clients may come here, with file ids that mean other blobs.
-type door struct {
-	firstWord sync.WaitGroup // from Prepare until the first heartbeat has ended
-	spoken    func()         // ends firstWord
-	refusal   atomic.Pointer[string]
-	heardOwn  bool // a master of the own store has responded since the last refusal; owned by Run
-}
-
 // Prepare comes before Run, and before any request. It reads the pin, which each request of this server names.
 func (h *Reporter) Prepare() {
 	h.cluster.cluster()
-	h.door.firstWord.Add(1)
-	h.door.spoken = sync.OnceFunc(h.door.firstWord.Done)
+	h.asked = h.cfg.Pin.Hold()
 }
 
 // meetOwn notes a response of a master of the server's store.
-func (d *door) meetOwn() {
-	d.heardOwn = true
-	d.refusal.Store(nil)
+func (h *Reporter) meetOwn() {
+	h.heardOwn = true
+	h.cfg.Pin.SetRefusal("")
 }
 
-// meetStranger closes the door, but only when the server's own masters have had their turn. A stranger among them does no harm.
-func (d *door) meetStranger(refusal string) {
-	if !d.heardOwn {
-		d.refusal.Store(&refusal)
+// meetStranger closes the server, but only when its own masters have had their turn. A stranger among them does no harm.
+func (h *Reporter) meetStranger(refusal string) {
+	if !h.heardOwn {
+		h.cfg.Pin.SetRefusal(refusal)
 	}
-	d.heardOwn = false
-}
-
-// Estranged returns why the server refuses requests for blobs that name no store, or nil if it serves them.
-func (h *Reporter) Estranged() *string {
-	h.door.firstWord.Wait()
-	return h.door.refusal.Load()
+	h.heardOwn = false
 }
 
 // beatOrAppeal sends a heartbeat. If the master belongs to another store, the server appeals, and sends another heartbeat if that has helped.
 func (h *Reporter) beatOrAppeal(ctx context.Context, master string) error {
-	defer h.door.spoken()
+	defer h.asked()
 	err := h.beat(ctx, master)
 	stranger, isStranger := errors.AsType[*clusterid.StrangerError](err)
 	if !isStranger {
 		if status, ok := errors.AsType[*client.StatusError](err); err == nil || ok && status.Status == http.StatusServiceUnavailable {
-			h.door.meetOwn()
+			h.meetOwn()
 		}
 		return err
 	}
 	verdict := h.appeal(ctx, stranger)
 	if verdict.Store == 0 {
-		h.door.meetStranger(verdict.Refusal)
+		h.meetStranger(verdict.Refusal)
 		return &client.StatusError{Status: http.StatusConflict, Message: verdict.Refusal}
 	}
 	h.cluster.repin(verdict.Store)
-	h.door.meetOwn()
+	h.meetOwn()
 	return h.beat(ctx, master)
 }
 

@@ -53,9 +53,6 @@ var ErrLeftOut = errors.New("the only copy of this volume was here, and is in no
 // ErrDiskOut is for a volume that is not served while a disk is out of service. The volume may be on that disk, so this is no ErrNoVolume.
 var ErrDiskOut = errors.New("the volume is not served here, and a disk of this server is out of service: ask a master for another copy or volume")
 
-// ErrMisdirected is for commands to another server, which had this address before or will have it.
-var ErrMisdirected = errors.New("another volume server responds at this address")
-
 // ErrBeyond: bytes are asked for that are not all committed.
 var ErrBeyond = errors.New("these bytes are not all committed here")
 
@@ -131,7 +128,6 @@ var Table = httpx.ErrorTable{
 	{Kind: ErrDiskOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: ErrIdle, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: ErrLeftOut, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
-	{Kind: ErrMisdirected, Status: fasthttp.StatusMisdirectedRequest},
 	{Kind: core.ErrOtherMasters, Status: fasthttp.StatusConflict},
 	{Kind: core.ErrGeneration, Status: fasthttp.StatusConflict},
 	{Kind: storage.ErrCompacted, Status: fasthttp.StatusConflict},
