@@ -32,6 +32,7 @@ func (l *life) walk(visit func(d *disk, path string, bytes int64)) {
 // exercise comes last: after all that has happened, every feature still has to work.
 func (l *life) exercise([]string) {
 	l.backUp(nil)
+	l.restore(nil)
 	release := l.clients.hold()
 	defer release()
 	for i := range 40 {

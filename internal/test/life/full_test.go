@@ -100,7 +100,7 @@ func (l *life) restoreTwin([]string) {
 	twin.usedPercent()
 	// A tool is killed when it takes too long, and the restore has to continue then.
 	l.await("the backup is restored onto equal disks", 10*patience, func() error {
-		out, err := twin.tool("restore", "-from="+l.point.target, twin.masterFlag())
+		out, err := twin.tool("restore", "-from="+l.backups.target, twin.masterFlag())
 		if err != nil && !strings.Contains(err.Error(), "signal: killed") || strings.Contains(out, "warning: volume") {
 			l.violate("recovery", "the restore onto equal disks has failed: %v: %s", err, out)
 		}
@@ -115,7 +115,7 @@ func (l *life) restoreTwin([]string) {
 		}
 		return err
 	})
-	l.readRestored(twin)
+	l.readRestored(twin, l.backups.last())
 	l.await("the restored store takes a write", patience, func() error {
 		return errorOf(twin.send(objectPort, 0, http.MethodPut, "/objects/probe", newBody(l.random, ballastBytes)))
 	})

@@ -49,6 +49,9 @@ var metadataLife string
 //go:embed testdata/identity.life
 var identityLife string
 
+//go:embed testdata/word.life
+var wordLife string
+
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != rowCounter {
 		testcluster.Main(m)
@@ -99,7 +102,7 @@ func TestStoriesUseAllSteps(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range parseSteps(scrubLife + fullLife + metadataLife + identityLife) {
+	for _, step := range parseSteps(scrubLife + fullLife + metadataLife + identityLife + wordLife) {
 		told[strings.Fields(step)[0]] = true
 	}
 	for verb := range verbs {
@@ -129,7 +132,7 @@ type life struct {
 
 	home, mirror  *store
 	clients       *clients
-	point         *point
+	backups       *backups
 	shelved       *disk
 	ballast       []*item
 	small         []*item
@@ -248,7 +251,7 @@ var verbs = map[string]func(l *life, args []string){
 
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,
-	"backup": (*life).backUp, "restore": (*life).restore, "recover": onMachine((*life).recoverStore),
+	"backup": (*life).backUp, "restore": (*life).restore, "rewind": (*life).rewind, "recover": onMachine((*life).recoverStore),
 	"mirror": (*life).startMirror, "promote": (*life).promote, "outage": (*life).loseMirror, "failover": (*life).failOver, "attack": (*life).attack,
 
 	"margin": (*life).awaitMargin, "serve": (*life).serve, "settle": (*life).settle, "losses": (*life).acceptLosses,

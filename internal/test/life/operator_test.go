@@ -70,7 +70,14 @@ func (l *life) swap(d *disk) {
 
 func (l *life) replace(d *disk) { l.followFor(d.Dir, "weed disk replace") }
 
-func (l *life) drain(d *disk) { l.home.shell("disk.drain " + d.Dir) }
+// drain takes the command at its word, and wipes the disk at once.
+func (l *life) drain(d *disk) {
+	if out := l.home.shell("disk.drain " + d.Dir); !strings.Contains(out, "can be unmounted") {
+		l.t.Fatal("the drain says:", out)
+	}
+	d.Fail()
+	d.Swap()
+}
 
 func (l *life) forget(args []string) { l.followFor(filepath.Join(l.dir, args[0]), "weed disk forget") }
 
@@ -108,7 +115,7 @@ func (l *life) changeSecret(args []string) {
 	case "swap":
 		slices.Reverse(lines)
 	default:
-		lines, l.point = lines[:1], nil
+		lines, l.backups = lines[:1], nil
 	}
 	for _, file := range l.home.secretFiles() {
 		l.must(os.WriteFile(file+".new", []byte(strings.Join(lines, "\n")+"\n"), 0o600))
@@ -148,51 +155,5 @@ func (l *life) recoverStore(m *machine) {
 	if out, err := l.home.tool("recover", m.dirsFlag(), "-yes"); err != nil && !strings.Contains(out, "no recovery is needed") {
 		l.t.Fatal("recovery:", err)
 	}
-	l.point = nil // the cluster has a new id, and its backups need a new place
-}
-
-// A point is the last backup, with the items that did not change while it was made.
-type point struct {
-	target string
-	items  map[*item]content
-}
-
-func (l *life) backUp([]string) {
-	if l.point == nil {
-		target, err := os.MkdirTemp(l.dir, "backup-")
-		l.must(err)
-		l.point = &point{target: target}
-	}
-	l.await("a backup succeeds", patience, func() error {
-		before := l.clients.ledger.certain()
-		_, err := l.home.tool("backup", "-all", l.home.masterFlag(), "-to="+l.point.target)
-		l.point.items = l.clients.ledger.unchangedSince(before)
-		return err
-	})
-	_, err := l.home.tool("backup", "-verify", "-to="+l.point.target)
-	l.must(err)
-}
-
-// restore restores the last backup on an empty machine, and reads everything there.
-func (l *life) restore([]string) {
-	trial, m := l.otherStore()
-	_, err := trial.tool("restore", "-from="+l.point.target, m.dirsFlag())
-	l.must(err)
-	trial.start(m)
-	l.readRestored(trial)
-	l.kill(m)
-}
-
-// readRestored reads all items of the last backup from another store.
-func (l *life) readRestored(trial *store) {
-	for it, want := range l.point.items {
-		l.await("the restored store serves "+it.String(), patience, func() error {
-			found, err := it.read(trial, 0)
-			if err == nil && found != want {
-				l.violate("promises", "the restored store has %s for %s, and the backup was made of %s", found, it, want)
-			}
-			return err
-		})
-	}
-	l.t.Logf("%d items were read from the restored store", len(l.point.items))
+	l.backups = nil // the cluster has a new id, and its backups need a new place
 }

@@ -88,17 +88,90 @@ func (s *story) removeDisk() bool {
 	if !s.isLone() || len(s.disks["a"]) < max(4, 2*s.losses+2) || s.wasCoding && !s.hasErasure() {
 		return false
 	}
-	disk := pick(s, s.disks["a"])
-	s.disks["a"] = slices.DeleteFunc(s.disks["a"], func(name string) bool { return name == disk })
-	s.say("drain", disk)
-	s.say("stop a")
-	s.say("remove", disk)
-	s.say("start a")
-	s.say("forget", disk)
+	s.drainAndRemove(pick(s, s.disks["a"]))
 	if s.chance(2) { // the new disk gets the port that has become free
 		s.settle()
 		s.addDisk()
 	}
+	return true
+}
+
+// drainAndRemove restarts the machine only after the last drain, so no start can repair what a drain has left undone.
+func (s *story) drainAndRemove(disks ...string) {
+	s.disks["a"] = slices.DeleteFunc(slices.Clone(s.disks["a"]), func(name string) bool { return slices.Contains(disks, name) })
+	s.each("drain", disks)
+	s.say("stop a")
+	s.each("remove", disks)
+	s.say("start a")
+	s.each("forget", disks)
+}
+
+// renewAllDisks adds as many disks as a small machine has, and drains the old disks one by one.
+func (s *story) renewAllDisks() bool {
+	old := s.disks["a"]
+	if !s.isLone() || !s.hasDisksFlag || len(old) > 5 {
+		return false
+	}
+	s.say("stop a")
+	s.addDisks("a", len(old))
+	s.say("start a")
+	s.say("synced a")
+	s.drainAndRemove(old...)
+	return true
+}
+
+// rewind needs the whole store on its disks.
+func (s *story) rewind() bool {
+	if s.hasPostgres || s.hasMirror {
+		return false
+	}
+	s.prepareColumns()
+	s.say("rewind")
+	s.say("restore")
+	return true
+}
+
+// whileStopped takes one step on any stopped machine.
+func (s *story) whileStopped(verb string) {
+	m := pick(s, s.machines)
+	s.say("stop", m)
+	s.say(verb, m)
+	s.say("start", m)
+}
+
+// tryBackupInPlace needs other machines that go on. A mirror would take the trial for its site.
+func (s *story) tryBackupInPlace() bool {
+	if s.isLone() || s.hasMirror {
+		return false
+	}
+	s.say("backup")
+	s.whileStopped("trial")
+	return true
+}
+
+func (s *story) meetStrangersDisk() bool {
+	if s.hasDisksFlag {
+		s.whileStopped("stranger")
+	}
+	return s.hasDisksFlag
+}
+
+// returnOldDisk replaces a disk, and later adds the old disk at another path.
+func (s *story) returnOldDisk() bool {
+	m := pick(s, s.machines)
+	if !s.hasDisksFlag {
+		return false
+	}
+	s.lastDisk[m]++
+	path := m + strconv.Itoa(s.lastDisk[m])
+	s.say("stop", m)
+	s.say("shelve", pick(s, s.disks[m]), path)
+	s.say("start", m)
+	s.settle()
+	s.say("stop", m)
+	s.say("unshelve", path)
+	s.say("start", m)
+	s.disks[m] = append(s.disks[m], path)
 	return true
 }
 

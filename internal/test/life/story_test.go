@@ -79,6 +79,11 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 		s.breakSector()
 		s.settle()
 	}
+	// These episodes come last, so that the seeds of earlier failures keep their steps.
+	rare := []func() bool{s.tryBackupInPlace, s.meetStrangersDisk, s.returnOldDisk, s.rewind, s.renewAllDisks}
+	if slices.ContainsFunc(s.random.Perm(len(rare)), func(i int) bool { return rare[i]() }) {
+		s.settle()
+	}
 	s.prepareColumns()
 	s.say("exercise")
 	if s.chance(2) {

@@ -28,10 +28,7 @@ func (l *life) tryBackupAt(m *machine) {
 	defer l.clients.hold()()
 	trial, in := l.otherStore()
 	in.node = m.node
-	_, err := trial.tool("restore", "-from="+l.point.target, in.dirsFlag())
-	l.must(err)
-	trial.start(in)
-	l.readRestored(trial)
+	l.startRestored(trial, l.backups.last())
 	each := func(method string, body []byte, status int) {
 		for _, turn := range l.home.turns() {
 			l.require("promises", "the store works beside a trial", patience, func() error {
