@@ -193,3 +193,24 @@ func TestVacuumByItself(t *testing.T) {
 	f.pass(vacuum.VacuumRetry, a)
 	f.expect("another try", a.copies()[2].CompactRevision == 1)
 }
+
+// A vacuum fails at a damaged fragment while another disk is away. Once no blob needs that record, only the next vacuum removes the damage.
+func TestFailedVacuumIsRepeatedWhenItsDamageIsGarbage(t *testing.T) {
+	var refused atomic.Bool
+	refused.Store(true)
+	f := start(t, nil)
+	a := f.volumeServer("dc1", "r1", 7)
+	done := vacuumable(a, &refused)
+	a.set(garbageVolume(2, 400, nil))
+	a.beat(true)
+	f.pulses(1, a)
+	refused.Store(false)
+	f.pulses(2, a)
+	f.expect("a pause after the failure", done.Load() == 0)
+	a.locked(func() {
+		a.hb.Disks = []wire.Disk{{Dir: "/data", SpareBytes: 1 << 40, CopyBytes: 1 << 40, NeedsVacuum: 2}}
+	})
+	a.beat(true)
+	f.pulses(1, a)
+	f.expect("another try", done.Load() == 1)
+}

@@ -33,7 +33,8 @@ type automatic struct {
 type refusal struct {
 	reason string
 	until  time.Time
-	lags   bool
+	// A volume that begins to lag is tried again at once. So is a volume whose damage no blob needs any more: that damage may have been the obstacle.
+	lags, deadDamage bool
 }
 
 func (a *automatic) round() {
@@ -124,7 +125,7 @@ func (a *automatic) candidates(servers map[string]server) (able []candidate, lac
 				c.holders = append(c.holders, string(holder))
 			}
 			able = append(able, c)
-		case r.until.After(now) && (!at.Lags || r.lags):
+		case r.until.After(now) && (!at.Lags || r.lags) && (r.deadDamage || !a.hasDeadDamage(&at)):
 		case at.Short || !at.Complete:
 			lacking = append(lacking, at)
 		default:
@@ -192,5 +193,5 @@ func (a *automatic) refuse(at compaction.Volume, err error) {
 	if a.refused[at.ID].reason != reason && a.term.Ctx.Err() == nil {
 		a.term.Log.Warn("a volume can't be vacuumed", "volume", uint32(at.ID), "server", a.term.AddressOf(state.ServerID(at.Server)), "err", err)
 	}
-	a.refused[at.ID] = refusal{reason, a.term.Now().Add(retry), at.Lags}
+	a.refused[at.ID] = refusal{reason, a.term.Now().Add(retry), at.Lags, a.refused[at.ID].deadDamage || a.hasDeadDamage(&at)}
 }

@@ -20,7 +20,12 @@ func (vc *Controller) unfreedOf(at *compaction.Volume) (sum wire.Unfreed) {
 
 // repairs reports whether a vacuum has another purpose than space. Such a vacuum waits for no snapshot.
 func (vc *Controller) repairs(at *compaction.Volume) bool {
-	return at.Lags || at.Short && vc.runner.IsStarved(at.ID) || slices.ContainsFunc(at.Servers(), func(server string) bool {
+	return at.Lags || at.Short && vc.runner.IsStarved(at.ID) || vc.hasDeadDamage(at)
+}
+
+// hasDeadDamage reports whether a copy has damage that only concerns deleted blobs.
+func (vc *Controller) hasDeadDamage(at *compaction.Volume) bool {
+	return slices.ContainsFunc(at.Servers(), func(server string) bool {
 		d := vc.term.Tree.Presence(at.ID, server).Disk
 		return d != nil && d.NeedsVacuum == uint32(at.ID)
 	})
