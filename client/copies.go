@@ -77,6 +77,11 @@ type Drain struct {
 	} `json:"stuck"` // some of the volumes that have no other place at the moment
 	// Dissolving counts the stripes that need another scheme.
 	Dissolving wire.Dissolving `json:"dissolving,omitzero"`
+	// Seat says whether a master still needs the server's disk. The drain of a disk has ended only with "none". The field is empty for
+	// the drain of a machine, and from masters up to 0.7.0.
+	Seat wire.SeatState `json:"seat,omitempty"`
+	// Masters run on the machine that is drained. The operator has to remove them.
+	Masters []string `json:"masters,omitempty"`
 }
 
 // DrainServer has the masters move all volumes off a server, and put nothing new on it; with undo they stop. Like
@@ -105,7 +110,7 @@ func (c *Client) Drain(ctx context.Context, order DrainOrder) (answer Drain, err
 	} else if order.Undo {
 		values.Set("undo", "true")
 	}
-	if err := c.tellMaster(ctx, path+"?"+values.Encode(), &answer); err != nil {
+	if err := despiteHangups(ctx, c.patience(), func() error { return c.tellMaster(ctx, path+"?"+values.Encode(), &answer) }); err != nil {
 		return Drain{}, fmt.Errorf("drain %s %s: %w", kind, name, err)
 	}
 	return answer, nil

@@ -99,12 +99,14 @@ func (c *diskList) Run(ctx context.Context, e *Env) error {
 
 func stateOfDisk(d *wire.ServerDisk) string {
 	words := []string{d.Condition()}
-	if d.Draining && d.Use == "" && d.Volumes+d.Shards == 0 && !d.IsBroken() {
+	if d.Draining && d.Use == "" && d.Volumes+d.Shards == 0 && !d.IsBroken() && !d.AwaitsSeat {
 		words[0] = wire.DiskDrained
 	} else if d.Draining && d.Use == "" || d.Use == wire.DiskDraining {
 		words = append(words, wire.DiskDraining)
 	}
 	switch {
+	case d.AwaitsSeat:
+		words = append(words, "still needed for a master and its metadata")
 	case d.MetadataOnly && d.HoldsState:
 		words = append(words, "holds a copy of the metadata")
 	case d.MetadataOnly:

@@ -29,7 +29,7 @@ func (c *oneDisk) onMachine(ctx context.Context, e *Env) (wire.ServerDisk, bool)
 
 func (c *oneDisk) isDrainedOnMachine(ctx context.Context, e *Env) bool {
 	d, own := c.onMachine(ctx, e)
-	return own && !d.IsBroken() && d.Volumes+d.Shards == 0 && c.isDraining(ctx, e)
+	return own && !d.IsBroken() && d.Volumes+d.Shards == 0 && !d.AwaitsSeat && c.isDraining(ctx, e)
 }
 
 func (c *oneDisk) isDraining(ctx context.Context, e *Env) bool {
@@ -39,7 +39,7 @@ func (c *oneDisk) isDraining(ctx context.Context, e *Env) bool {
 
 // drainServer is disk.drain for a disk that has a volume server of its own.
 func (c *diskDrain) drainServer(ctx context.Context, e *Env) error {
-	drain := &serverDrain{output: c.output, drainFlags: c.drainFlags, server: c.server}
+	drain := &serverDrain{output: c.output, drainFlags: c.drainFlags, server: c.server, dir: c.dir}
 	if c.dry {
 		return drain.Run(ctx, e)
 	}

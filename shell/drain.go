@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/wire"
 )
 
 // drainFlags are the flags that server.drain and disk.drain share.
@@ -24,7 +25,8 @@ type serverDrain struct {
 	output
 	drainFlags
 	server    string
-	isMachine bool // server is the name or the host of a machine
+	dir       string // of the server, if it is known to be a disk of -disks
+	isMachine bool   // server is the name or the host of a machine
 }
 
 func (c *serverDrain) Flags(f *Flags) {
@@ -54,6 +56,9 @@ func (c *serverDrain) Run(ctx context.Context, e *Env) (err error) {
 		if err != nil {
 			return explain(oldMaster(err))
 		}
+		if c.dry && d.Seat == wire.SeatBlocked {
+			return fmt.Errorf("the blobs fit elsewhere, but %s. Nothing was changed", c.seatObstacle(d.Seat))
+		}
 		return c.print(e, d, func(w io.Writer) {
 			if c.undo {
 				fmt.Fprintf(w, "%s is used again.\n", c.server)
@@ -63,26 +68,20 @@ func (c *serverDrain) Run(ctx context.Context, e *Env) (err error) {
 			}
 		})
 	}
-	var d client.Drain
-	idle := 0
-	err = e.poll(ctx, func() (progress string, done bool, err error) {
-		before := d
-		if d, err = e.Client.Drain(ctx, order); err != nil {
-			return "", false, err
-		}
-		if idle++; len(d.Moving) > 0 || d.Left != before.Left || d.Dissolving != before.Dissolving {
-			idle = 0
-		}
-		if idle >= idlePolls {
-			return "", false, c.stuck(&d)
-		}
-		return drainProgress(&d), d.Left == 0 && len(d.Moving) == 0, nil
-	})
+	d, err := c.await(ctx, e, order)
 	if err != nil {
 		return err
 	}
 	return c.print(e, d, func(w io.Writer) {
-		fmt.Fprintf(w, "%s holds no volume any more and can be stopped.\n", c.server)
+		if len(d.Masters) == 0 {
+			fmt.Fprintf(w, "%s holds no volume any more and can be stopped.\n", c.server)
+		} else {
+			fmt.Fprintf(w, "%s holds no volume any more, but a drain does not move its master or its copy of the metadata.\n"+
+				"If the machine is in -peers, first put another machine in its place there. Then stop it, and run:\n", c.server)
+		}
+		for _, master := range d.Masters {
+			fmt.Fprintf(w, "  weed shell -c 'cluster.remove %s'\n", master)
+		}
 		list := "volume.list"
 		if !c.isMachine {
 			list += " -server=" + c.server
@@ -91,6 +90,65 @@ func (c *serverDrain) Run(ctx context.Context, e *Env) (err error) {
 			fmt.Fprintf(w, "It has %s that no volume needs: %s\n", count(d.Strays, "orphan replica", "orphan replicas"), list)
 		}
 	})
+}
+
+// await repeats the order until the volumes and the seat have left.
+func (c *serverDrain) await(ctx context.Context, e *Env, order client.DrainOrder) (d client.Drain, err error) {
+	idle, failures, warned := 0, 0, false
+	err = e.poll(ctx, func() (progress string, done bool, err error) {
+		now, err := e.Client.Drain(ctx, order)
+		if err != nil {
+			// The drain itself restarts a master, which may be the leader, or the only master that this command knows.
+			if failures++; d.Draining && failures < stuckPolls {
+				return "", false, nil
+			}
+			return "", false, err
+		}
+		if idle++; len(now.Moving) > 0 || now.Left != d.Left || now.Dissolving != d.Dissolving || now.Seat != d.Seat {
+			idle = 0
+		}
+		d, failures = now, 0
+		if d.Left == 0 && len(d.Moving) == 0 {
+			done, err = c.hasSeatLeft(d.Seat, idle)
+			return drainProgress(&d), done, err
+		}
+		if d.Seat == wire.SeatBlocked && !warned {
+			warned = true
+			fmt.Fprintf(e.Err, "The blobs are being moved, but %s.\n", c.seatObstacle(d.Seat))
+		}
+		if idle >= idlePolls {
+			return "", false, c.stuck(&d)
+		}
+		return drainProgress(&d), false, nil
+	})
+	return d, err
+}
+
+// hasSeatLeft decides on a drain whose volumes have left, and whose seat has been in a state for so many polls.
+func (c *serverDrain) hasSeatLeft(seat wire.SeatState, idle int) (bool, error) {
+	// A disk may have become free a moment ago, so even a blocked seat gets a few polls. Large metadata takes long to fetch.
+	patience := map[wire.SeatState]int{wire.SeatBlocked: stuckPolls, wire.SeatUnknown: idlePolls, wire.SeatWaits: 4 * idlePolls, wire.SeatFetches: 6 * settlePolls}
+	switch {
+	case seat == wire.SeatNone, seat == "" && c.dir == "":
+		return true, nil
+	case idle < patience[seat]:
+		return false, nil
+	}
+	return false, fmt.Errorf("do not remove the disk yet. Its blobs have moved, but %s", c.seatObstacle(seat))
+}
+
+func (c *serverDrain) seatObstacle(seat wire.SeatState) string {
+	what := "the master and the copy of the metadata on " + cmp.Or(c.dir, c.server)
+	switch seat {
+	case wire.SeatBlocked:
+		return "no other disk can take " + what + ": add a disk to -disks, or free space on a disk without a master, and repeat the command"
+	case wire.SeatWaits:
+		return what + " move only when all masters and copies are in sync: see weed status, and repeat the command"
+	case wire.SeatFetches:
+		return what + " have not caught up on their new disk: see weed status, and repeat the command"
+	default:
+		return "its machine does not say whether a master is stored there: upgrade all servers, and repeat the command"
+	}
 }
 
 func drainProgress(d *client.Drain) string {
@@ -106,6 +164,13 @@ func drainProgress(d *client.Drain) string {
 	}
 	if len(moving) > 0 {
 		text += ", moving " + strings.Join(moving, " ")
+	}
+	switch d.Seat {
+	case wire.SeatWaits:
+		text += ", a master and its metadata wait for their move"
+	case wire.SeatFetches:
+		text += ", moving a master and its metadata"
+	default:
 	}
 	return text
 }

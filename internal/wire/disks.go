@@ -60,12 +60,16 @@ type Outgrown struct {
 // DiskOrderRequest names the volume servers of a machine.
 type DiskOrderRequest struct {
 	Servers []string `json:"servers"`
+	// Seats has an entry for each of the servers. Releases up to 0.7.0 send none.
+	Seats []DiskSeat `json:"seats,omitempty"`
 }
 
 // DiskOrder answers a DiskReport or a DiskOrderRequest. The first process of a machine has no port for commands, so it gets them in this way.
 type DiskOrder struct {
 	Command *DiskCommand `json:"command,omitempty"`
 	Server  string       `json:"server,omitempty"` // which of the servers of a DiskOrderRequest is meant
+	// Draining says for each server of a DiskOrderRequest whether it is drained. It is absent while the leader is not sure of their addresses.
+	Draining []bool `json:"draining,omitempty"`
 }
 
 // DiskOutcome says how a DiskOrder has ended.

@@ -311,6 +311,8 @@ type Disk struct {
 	Warning string `json:"warning,omitempty"`
 	// FullAtSecond comes from the leader, in an Overview: when the disk will be full at its recent growth. It is 0 if that is not known.
 	FullAtSecond int64 `json:"fullAtSecond,omitempty"`
+	// AwaitsSeat comes from the leader: the disk is being drained, and a master with its copy of the metadata may still need it.
+	AwaitsSeat bool `json:"awaitsSeat,omitempty"`
 	// Freeing comes from the leader, in an Overview: the disk is full of garbage, and vacuums are freeing enough of it.
 	Freeing bool `json:"freeing,omitempty"`
 	// Computable counts those Volumes of a broken disk that are columns which other disks can rebuild. Only the leader's overview has it.

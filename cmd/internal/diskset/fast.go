@@ -76,7 +76,7 @@ func (s *Set) HasFastSpare(worked time.Duration) bool {
 	return i >= 0 && s.places[i].fast && time.Since(s.places[i].lastBroken) >= worked
 }
 
-// fits reports whether a fast directory has space for the metadata to double.
+// fits reports whether a directory has space for the metadata to double.
 func (s *Set) fits(p *place) bool { return p.space().FreeBytes >= 2*s.metadataBytes() }
 
 // TooSmall returns why the fast directory with an ordinal gets no seat although it works, or "".

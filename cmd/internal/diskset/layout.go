@@ -75,6 +75,8 @@ type Disk struct {
 	Drives string `json:"drives,omitempty"`
 	// Fast says that it is for a seat only, and has no volume server.
 	Fast bool `json:"fast,omitempty"`
+	// Drained repeats the masters' mark. So the disk gets no seat after a start either, before a leader has responded.
+	Drained bool `json:"drained,omitempty"`
 }
 
 // note records where the disk was found.

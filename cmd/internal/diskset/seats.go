@@ -27,11 +27,11 @@ func (s *Set) AddSeats(count int) {
 // HasSpare reports whether a disk could take a seat.
 func (s *Set) HasSpare() bool { return s.spare() >= 0 }
 
-// spare returns the disk for the next seat, or -1. It works and has no seat. A fast directory comes first, and then the most free space.
+// spare returns the disk for the next seat, or -1. A fast directory comes first, and then the most free space.
 func (s *Set) spare() (best int) {
 	best = -1
 	for i, p := range s.places {
-		if !s.Status(i).State.Writable() || s.HasSeat(i) || p.fast && !s.fits(p) {
+		if !s.isVacant(i) || p.fast && !s.fits(p) {
 			continue
 		}
 		if best < 0 || p.fast && !s.places[best].fast || p.fast == s.places[best].fast && p.space().FreeBytes > s.places[best].space().FreeBytes {
@@ -39,6 +39,10 @@ func (s *Set) spare() (best int) {
 		}
 	}
 	return best
+}
+
+func (s *Set) isVacant(i int) bool {
+	return s.Status(i).State.Writable() && !s.HasSeat(i) && !s.IsDrained(i)
 }
 
 // HasSeat reports whether a seat is on the disk at the path with an ordinal.

@@ -17,6 +17,8 @@ type view struct {
 	moveAfter time.Duration
 	// hasFastSpare says that the spare disk is a fast directory, and has worked for a while.
 	hasFastSpare bool
+	// hasAmpleSpare says that the spare disk has space for the metadata to double.
+	hasAmpleSpare bool
 	// hasLeftovers says that a disk which works has a directory that a seat has left.
 	hasLeftovers bool
 	layoutSaved  bool // the disks of all seats have the current layout
@@ -27,7 +29,7 @@ type view struct {
 	seatsSynced bool
 	ownSynced   bool // if there are leftovers: the cluster can count on all seats of this machine
 	peersSynced bool // if a machine with peers shrinks: the cluster can count on the first seat of each machine
-	hasTurn     bool // if a seat wants a fast directory: no other machine moves its seat now
+	hasTurn     bool // if a seat that works wants another disk: no other machine moves its seat now
 }
 
 type seat struct {
@@ -35,6 +37,7 @@ type seat struct {
 	disk      diskState
 	brokenFor time.Duration // with diskBroken
 	fast      bool          // it is in a fast directory
+	drained   bool          // the operator drains its disk
 	runs      bool
 	outdated  bool // its process was started when the machine had another number of seats
 	settled   bool // see diskset.Seat.Settled
@@ -147,6 +150,9 @@ func (v *view) optionalStep() step {
 	}
 	if slices.ContainsFunc(v.seats, func(s seat) bool { return s.disk == diskNotYet }) {
 		return step{}
+	}
+	if i := slices.IndexFunc(v.seats, func(s seat) bool { return s.drained }); i >= 0 && v.hasAmpleSpare {
+		return step{do: move, seat: i}
 	}
 	if i := slices.IndexFunc(v.seats, func(s seat) bool { return !s.fast }); i >= 0 && v.hasFastSpare {
 		return step{do: move, seat: i}

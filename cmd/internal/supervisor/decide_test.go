@@ -174,6 +174,7 @@ func TestDecideWithoutAFailure(t *testing.T) {
 		})
 	}
 	outdated := func(v *view) { v.seats[1].outdated = true }
+	drained := func(v *view) { v.seats[1].drained, v.hasAmpleSpare = true, true }
 	shrinking := func() *view { return five().with(func(v *view) { v.wanted = 3 }) }
 	for name, c := range map[string]struct {
 		view *view
@@ -185,6 +186,12 @@ func TestDecideWithoutAFailure(t *testing.T) {
 		"an SSD, while a disk may come back":  {withSSD(lone()).with(func(v *view) { v.seats[2].disk = diskBroken }), step{}},
 		"an SSD, while another machine moves": {withSSD(healthy(1, "a", "x", "y")).with(func(v *view) { v.hasTurn = false }), step{}},
 		"all seats are on SSDs":               {withSSD(healthy(1, "a", "x", "y")).with(func(v *view) { v.seats[0].fast = true }), step{}},
+
+		"a disk is drained":               {lone().with(synced).with(drained), step{do: move, seat: 1}},
+		"a drain gets the SSD first":      {withSSD(lone()).with(drained), step{do: move, seat: 1}},
+		"a drain, while a seat lags":      {lone().with(drained), step{}},
+		"a drain, and the spare is small": {lone().with(synced).with(drained).with(func(v *view) { v.hasAmpleSpare = false }), step{}},
+		"a failure comes before a drain":  {lone().with(synced).with(drained).lose(2), step{do: move, seat: 2}},
 
 		"five seats are wanted":               {lone().with(func(v *view) { v.wanted = 5 }), step{do: grow}},
 		"five seats, and no disk is free":     {lone().with(func(v *view) { v.wanted, v.hasSpare = 5, false }), step{}},

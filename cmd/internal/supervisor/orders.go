@@ -14,15 +14,19 @@ import (
 )
 
 // fetchOrders asks the masters for commands about the disks that seem to be in service. An operator may have swapped such a disk a
-// moment ago. The function has a goroutine of its own, because a master that hangs must not delay the rounds.
-func fetchOrders(ctx context.Context, c *client.Client, masters, volumes []string, orders chan<- wire.DiskOrder) {
+// moment ago. The responses also say which disks are drained.
+// The function has a goroutine of its own, because a master that hangs must not delay the rounds.
+func fetchOrders(ctx context.Context, c *client.Client, masters, volumes []string, drained *drains, orders chan<- wire.DiskOrder) {
 	for next := 0; pause.For(ctx, 2*roundTime); {
 		var order wire.DiskOrder
 		within, cancel := context.WithTimeout(ctx, time.Second)
-		err := c.PostJSON(within, masters[next], wire.PathDiskOrders, &wire.DiskOrderRequest{Servers: volumes}, &order)
+		err := c.PostJSON(within, masters[next], wire.PathDiskOrders, &wire.DiskOrderRequest{Servers: volumes, Seats: drained.report()}, &order)
 		if cancel(); err != nil {
 			next = (next + 1) % len(masters)
-		} else if order.Command != nil {
+			continue
+		}
+		drained.hear(order.Draining)
+		if order.Command != nil {
 			select {
 			case orders <- order:
 			case <-ctx.Done():

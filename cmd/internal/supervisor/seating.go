@@ -25,6 +25,7 @@ type seating struct {
 func (s *seating) look(ctx context.Context) *view {
 	v := &view{wanted: s.wish.seats(ctx, s.machine), hasPeers: len(s.Peers) > 0, hasSpare: s.Disks.HasSpare(), moveAfter: s.MoveAfter,
 		hasFastSpare: s.Disks.HasFastSpare(fastAfter * s.MoveAfter), hasLeftovers: s.Disks.HasLeftovers(), layoutSaved: s.Disks.SeatsHaveLayout()}
+	v.hasAmpleSpare = s.Disks.AmpleSpares() > 0
 	var staying []string
 	for number := range s.Disks.Seats {
 		seen := s.seatAt(number)
@@ -54,7 +55,9 @@ func (s *seating) seatAt(number int) seat {
 	j, id := &s.children.seats[number], s.Disks.Seats[number].Disk
 	seen := seat{address: s.Seats[number].Address, runs: j.process != nil, retired: j.said() == seatRetired, hasLeft: j.said() == seatHasLeft,
 		settled: s.Disks.Seats[number].Settled > 0, outdated: len(s.Peers) == 0 && j.process != nil && j.seats != len(s.Disks.Seats)}
-	seen.fast = s.Disks.Ordinal(id) >= 0 && s.Disks.IsFast(s.Disks.Ordinal(id))
+	if i := s.Disks.Ordinal(id); i >= 0 {
+		seen.fast, seen.drained = s.Disks.IsFast(i), s.Disks.IsDrained(i)
+	}
 	switch i := s.Disks.Ordinal(id); {
 	case id == "":
 		seen.disk = diskNotYet

@@ -85,8 +85,8 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		passing.Go(func() { all.door.follow(ctx, m.client) })
 	}
 	seats, reports := &seating{machine: m, children: all}, &reporter{machine: m, children: all}
-	orders, masters := make(chan wire.DiskOrder), m.masters()
-	passing.Go(func() { fetchOrders(ctx, m.client, masters, addresses(cfg.Volumes), orders) })
+	orders, masters, drained := make(chan wire.DiskOrder), m.masters(), new(drains)
+	passing.Go(func() { fetchOrders(ctx, m.client, masters, addresses(cfg.Volumes), drained, orders) })
 	for pause.For(ctx, roundTime) {
 		var order wire.DiskOrder
 		select {
@@ -101,6 +101,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 			reports.obey(ctx, order)
 		}
 		reports.report(ctx)
+		drained.update(ctx, m)
 	}
 	if entrance != nil {
 		err = entrance.Close()

@@ -40,7 +40,7 @@ func diskOf(s *wire.ServerOverview, d *wire.Disk) Disk {
 		shown.Weight = Error
 	case d.Damaged > 0:
 		shown.State, shown.Weight = "damaged", Error
-	case s.Draining && s.Volumes == 0 && d.Shards == 0:
+	case s.Draining && s.Volumes == 0 && d.Shards == 0 && !d.AwaitsSeat:
 		shown.State = wire.DiskDrained
 	case s.Draining || d.Use == wire.DiskDraining:
 		shown.State = wire.DiskDraining

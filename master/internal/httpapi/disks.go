@@ -24,8 +24,10 @@ import (
 func (h statusRoutes) serveDisks(ctx *fasthttp.RequestCtx) {
 	list := wire.DiskList{Disks: []wire.ServerDisk{}, Down: []string{}}
 	h.Term.AwaitServers()
+	awaiting := session(h).awaitingSeats()
 	h.Term.Tree.WalkServers(func(s topology.ServerStatus) {
 		for _, d := range s.Disks {
+			d.AwaitsSeat = awaiting[s.URL]
 			list.Disks = append(list.Disks, wire.ServerDisk{Server: s.URL, Machine: s.Machine, Draining: h.Term.Tree.Draining(s.Name), Disk: d})
 		}
 	})
@@ -114,11 +116,18 @@ func (h internalRoutes) serveDiskOrders(ctx *fasthttp.RequestCtx) {
 	}
 	defer body.Release()
 	var asked wire.DiskOrderRequest
-	if json.Unmarshal(body.Bytes, &asked) != nil {
+	if json.Unmarshal(body.Bytes, &asked) != nil || len(asked.Seats) > len(asked.Servers) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "name the volume servers of the machine")
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Registry.StateDisks.Next(asked.Servers))
+	for i, seat := range asked.Seats {
+		if isShortLine(asked.Servers[i]) && isShortLine(string(seat.State)) {
+			h.Registry.Seats.Note(asked.Servers[i], seat, h.Term.Now())
+		}
+	}
+	order := h.Registry.StateDisks.Next(asked.Servers)
+	order.Draining = session(h).drainMarks(asked.Servers)
+	httpx.JSON(ctx, fasthttp.StatusOK, order)
 }
 
 // serveStateDisk answers wire.PathStateDisk.

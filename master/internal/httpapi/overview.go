@@ -38,6 +38,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.Unreached, o.Unplaced, o.Failures = h.Allocate.Unreached(), h.Allocate.WhyUnplaced(), h.Registry.Failures.List(h.Term.Now())
 	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
 	vacuumBytes := h.addUsage(&o)
+	session(h).markSeats(o.Servers)
 	o.Work = h.work(outlooks.Work, o.Servers, vacuumBytes)
 	for _, s := range h.Registry.Down() {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,

@@ -74,7 +74,13 @@ func (h adminRoutes) answerDrain(ctx *fasthttp.RequestCtx, names []state.ServerI
 		h.api.fail(ctx, err)
 		return
 	}
-	httpx.JSON(ctx, fasthttp.StatusOK, h.Redundancy.Drains.Report(names))
+	report := h.Redundancy.Drains.Report(names)
+	if param(ctx, "machine") == "" {
+		report.Seat = session(h).seatOn(names[0])
+	} else { // a seat never moves to another machine
+		report.Masters = session(h).mastersBeside(names[0])
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, report)
 }
 
 // drained returns the server that a request names, or all servers of the machine with a name or a host.

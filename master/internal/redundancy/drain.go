@@ -145,6 +145,9 @@ type DrainReport struct {
 	Moving     []Progress           `json:"moving"`
 	Stuck      []client.StuckVolume `json:"stuck"` // the first few volumes that can't leave now
 	Dissolving wire.Dissolving      `json:"dissolving,omitzero"`
+	// The caller of Report adds these. See client.Drain.
+	Seat    wire.SeatState `json:"seat,omitempty"`
+	Masters []string       `json:"masters,omitempty"`
 }
 
 // Report returns the progress of the drain of some servers.

@@ -40,3 +40,11 @@ func (r *Recent[Report]) List(now time.Time, pulse time.Duration) (all []Report)
 	}
 	return all
 }
+
+// Of returns the report of a sender, unless it is older than maxAge.
+func (r *Recent[Report]) Of(sender string, now time.Time, maxAge time.Duration) (_ Report, heard bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	d, heard := r.heard[sender]
+	return d.report, heard && now.Sub(d.at) <= maxAge
+}

@@ -35,6 +35,7 @@ type Controller struct {
 	StateDisks  StateDisks
 	Metadata    Recent[wire.MetadataCopy]
 	Hosts       Recent[wire.HostTrouble]
+	Seats       Recent[wire.DiskSeat] // by the address of the disk's volume server
 	SeatTurn    SeatTurn
 }
 
