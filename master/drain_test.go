@@ -7,6 +7,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/node"
 	"weed/master/state"
 )
 
@@ -137,4 +138,37 @@ func TestDrainOfAFormerMember(t *testing.T) {
 	f.post("/server/drain?server="+b.url).want(t, 200, `"left":1,"strays":0`)
 	a.locked(func() { a.stuck = false })
 	f.awaits(1, []*volumeServer{a, others[0]}, b)
+}
+
+// The leader fails after the first of a machine's marks. Only one follower has heard of the order.
+func TestHalfRecordedDrainIsCompleted(t *testing.T) {
+	t.Parallel()
+	masters := trio(t)
+	a, b := masters[0].joined("dc1", "r1", 20), masters[0].joined("dc1", "r1", 20)
+	masters[0].post("/server/drain?server="+a.url).want(t, 200, `"draining":true`)
+	masters[0].replicated(masters...)
+	masters[0].stop()
+	masters = leaderFirst(masters[1:])
+	next, follower := masters[0], masters[1].m.node
+	follower.LastDrain.Put(node.DrainOrder{Servers: []state.ServerID{"removed:1", state.ServerID(a.url), state.ServerID(b.url)}, On: true, Revision: 1})
+	for _, v := range []*volumeServer{a, b} {
+		v.f = next
+		v.beat(true)
+	}
+	wantMarks := func(count int) {
+		t.Helper()
+		next.pulses(2, a, b)
+		if marked := next.m.node.Machine.View().Draining(); len(marked) != count {
+			t.Fatalf("%v are drained, want %d servers", marked, count)
+		}
+	}
+	wantMarks(2)
+	next.post("/server/drain?undo=true&server="+b.url).want(t, 200, `"draining":false`)
+	wantMarks(1)
+
+	before, _ := follower.LastDrain.Get(0)
+	next.post("/server/drain?undo=true&machine=127.0.0.1").want(t, 200, `"draining":false`)
+	after, _ := follower.LastDrain.Get(0)
+	next.expect("the follower to hear of the order and of its end", after.Revision > before.Revision && len(after.Servers) == 0)
+	wantMarks(0)
 }

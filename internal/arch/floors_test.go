@@ -99,7 +99,8 @@ var floors = []floor{
 
 	// The parts of a master, from the bottom up.
 	masterPart("async/...", "async"),
-	masterPart("node", "async"),
+	masterPart("shared", "async"),
+	masterPart("node", "async", "shared"),
 	masterPart("plan", "node"),
 	masterPart("keylease", "async", "node"),
 	masterPart("term/...", "async/...", "node", "term"),
@@ -221,7 +222,7 @@ func s3Handlers(name string, uses ...string) floor {
 
 // controller is masterPart for a package that works within a term.
 func controller(name string, uses ...string) floor {
-	f := masterPart(name, append(uses, "async", "node", "plan", "term")...)
+	f := masterPart(name, append(uses, "async", "shared", "node", "plan", "term")...)
 	f.tests = []string{"master/internal/term/termtest", "master/internal/async/asynctest"}
 	return f
 }

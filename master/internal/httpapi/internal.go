@@ -2,9 +2,9 @@ package httpapi
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
-	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -12,6 +12,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/groups"
 	"weed/master/internal/node"
+	"weed/master/internal/shared"
 	"weed/master/state"
 )
 
@@ -37,11 +38,19 @@ func serveExtents(api *Server, ctx *fasthttp.RequestCtx) {
 	}
 }
 
-// serveOwners answers node.PathOwners.
-func serveOwners(api *Server, ctx *fasthttp.RequestCtx) {
-	if httpx.Allow(ctx, fasthttp.MethodGet) {
-		unless, _ := strconv.ParseUint(param(ctx, "unless"), 10, 64) // any other text gets the whole list
-		httpx.JSON(ctx, fasthttp.StatusOK, api.node.Owners.List(unless))
+// serveShared answers shared.Path.
+func serveShared(api *Server, ctx *fasthttp.RequestCtx) {
+	var request shared.Message
+	if !httpx.AllowOnly(ctx, fasthttp.MethodPost) || !api.readJSON(ctx, "page of a table", &request) {
+		return
+	}
+	switch response, err := api.node.Shared.Serve(&request); {
+	case err == nil:
+		httpx.JSON(ctx, fasthttp.StatusOK, &response)
+	case errors.Is(err, shared.ErrNoTable):
+		httpx.Error(ctx, fasthttp.StatusNotFound, err.Error())
+	default:
+		httpx.Error(ctx, fasthttp.StatusConflict, err.Error())
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
+	"weed/master/internal/shared"
 )
 
 // ownRoute is a path on which every master answers by itself.
@@ -23,7 +24,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathCommands:        {httpx.AccessSecret, (*Server).serveCommands},
 	wire.PathStoreExchange:   {httpx.AccessSecret, (*Server).serveStoreExchange},
 	wire.PathClock:           {httpx.AccessSecret, (*Server).serveClock},
-	node.PathOwners:          {httpx.AccessSecret, serveOwners},
+	shared.Path:              {httpx.AccessSecret, serveShared},
 	wire.PathExtents:         {httpx.AccessSecret, serveExtents},
 	wire.PathBackupStatus:    {httpx.AccessSecret, (*Server).serveBackupStatus},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},

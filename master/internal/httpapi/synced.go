@@ -68,6 +68,12 @@ func (api *Server) checkSynced(ownOnly, seatOnly bool) error {
 	if err := api.node.Store.CheckSynced(ctx); err != nil {
 		return fmt.Errorf("this master %w", err)
 	}
+	// The next master may lose its directory as soon as this one is in sync.
+	if leader, _ := api.node.Store.Leader(); leader != api.node.Cfg.Address {
+		if err := api.node.Shared.CatchUp(ctx, leader); err != nil {
+			return fmt.Errorf("this master has not fetched the leader's %w", err)
+		}
+	}
 	if check := api.cfg.MetadataSynced; check != nil {
 		if err := check(ctx); err != nil {
 			return fmt.Errorf("this copy of the metadata %w", err)

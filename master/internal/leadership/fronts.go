@@ -3,23 +3,23 @@ package leadership
 import (
 	"context"
 	"net"
-	"os"
-	"path/filepath"
 
-	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/master/internal/async"
+	"weed/master/internal/node"
+	"weed/master/internal/shared"
 )
 
 // followFronts copies the leader's list of filers and gateways once per heartbeat interval, until ctx ends. A dead gateway does not report
 // to the next leader, so that leader needs the copy to show it. The list is not worth a record in the Raft log.
-func (ls *Watcher) followFronts(ctx context.Context, savedGateway string) {
+func (ls *Watcher) followFronts(ctx context.Context) {
 	for tick := async.NewTicker(ls.node.Clock, ls.node.Cfg.Pulse); tick.Next(ctx); {
 		all, ok := ls.frontsOfLeader(ctx)
 		if !ok {
 			continue
 		}
 		ls.lastFronts.Store(&all)
+		savedGateway, _ := ls.gateway.Get(0)
 		last, isListed := "", false
 		for i := range all {
 			if all[i].Role == wire.RoleLastGateway {
@@ -27,23 +27,28 @@ func (ls *Watcher) followFronts(ctx context.Context, savedGateway string) {
 			}
 			isListed = isListed || all[i].Address == savedGateway
 		}
-		// Any gateway of the list will do, so the file does not change with each report. The next interval repeats a write that fails.
-		if last != savedGateway && !isListed && vfs.Replace(vfs.OS, ls.gatewayPath(), 0o600, []byte(last)) == nil {
-			savedGateway = last
+		// Any gateway of the list will do, so the file does not change with each report.
+		// Followers note it too, because a leader up to 0.7.0 does not send the table.
+		if last != savedGateway && !isListed {
+			ls.gateway.Put(last)
+			_ = ls.gateway.Save() // it has logged the failure
 		}
 	}
 }
 
-// gatewayPath is the file with the address of a gateway. So the masters still miss that gateway after they have all restarted.
-func (ls *Watcher) gatewayPath() string { return filepath.Join(ls.node.Cfg.MetaDir, "gateway") }
-
-func (ls *Watcher) loadGateway() string {
-	address, _ := os.ReadFile(ls.gatewayPath()) // without the file no gateway is missed
-	if _, _, err := net.SplitHostPort(string(address)); err != nil {
-		return ""
-	}
-	ls.lastFronts.Store(&[]wire.ServerOverview{{Role: wire.RoleLastGateway, Address: string(address)}})
-	return string(address)
+// newGateway returns the table with the address of a gateway, or "". So the masters still miss that gateway after they have all restarted.
+func newGateway(n *node.Node) *shared.Table[int, string] {
+	return shared.NewTable(n.Shared, shared.Kind[int, string]{
+		File: "gateway", OneWay: true,
+		Merge:  func(own, theirs string) (string, bool) { return theirs, theirs != own },
+		Encode: func(_ string, only []string) ([]byte, error) { return []byte(only[0]), nil },
+		Decode: func(file []byte) (_ string, _ []string, err error) {
+			if len(file) > 0 {
+				_, _, err = net.SplitHostPort(string(file))
+			}
+			return shared.AnyCluster, []string{string(file)}, err
+		},
+	})
 }
 
 func (ls *Watcher) frontsOfLeader(ctx context.Context) (all []wire.ServerOverview, ok bool) {

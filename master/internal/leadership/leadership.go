@@ -11,6 +11,7 @@ import (
 	"weed/master/internal/async"
 	"weed/master/internal/node"
 	"weed/master/internal/reconcile"
+	"weed/master/internal/shared"
 	"weed/master/internal/stores"
 	"weed/master/internal/submit"
 	"weed/master/internal/term"
@@ -23,6 +24,7 @@ type Watcher struct {
 	onLead    func(leads bool)
 	Stores    *stores.Book
 	Extents   *reconcile.Extents
+	gateway   *shared.Table[int, string]
 
 	Term       atomic.Pointer[Leader]                // nil while this master does not lead or has not caught up
 	Filling    atomic.Pointer[Leader]                // the next Term, once it knows enough volumes to assign
@@ -32,7 +34,7 @@ type Watcher struct {
 
 // New returns a watcher that calls onLead whenever this master gains or loses leadership.
 func New(n *node.Node, leftovers *submit.Leftovers, onLead func(leads bool)) *Watcher {
-	return &Watcher{node: n, leftovers: leftovers, onLead: onLead, Stores: stores.NewBook(n), Extents: reconcile.NewExtents(n)}
+	return &Watcher{node: n, leftovers: leftovers, onLead: onLead, Stores: stores.NewBook(n), Extents: reconcile.NewExtents(n), gateway: newGateway(n)}
 }
 
 // Run follows leadership until ctx ends, and then ends the term.
@@ -43,15 +45,13 @@ func (ls *Watcher) Run(ctx context.Context) {
 	watch.Go(func() { ls.followClock(ctx) })
 	jobs := async.Jobs{Clock: ls.node.Clock}
 	jobs.Start(func() { ls.leftovers.DeleteLeftovers(ctx) })
-	gateway := ls.loadGateway()
-	jobs.Start(func() { ls.followFronts(ctx, gateway) })
-	jobs.Start(func() { ls.Extents.Keep(ctx) })
-	jobs.Start(func() { ls.node.KnownSets.Keep(ctx) })
-	jobs.Start(func() { ls.node.Owners.Keep(ctx) })
+	jobs.Start(func() { ls.followFronts(ctx) })
+	jobs.Start(func() { ls.node.Shared.Keep(ctx, ls.node.Cfg.Pulse) })
+	jobs.Start(func() { ls.node.KnownSets.Follow(ctx) })
 	ls.followLeadership(ctx)
 	watch.Wait()
 	jobs.Close()
-	ls.Extents.Save()
+	ls.node.Shared.Save()
 }
 
 // open begins the term with Raft's number.
@@ -62,6 +62,15 @@ func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
 	l := newLeader(t, view, ls.leftovers, ls.Stores, ls.Extents)
 	if last := ls.lastFronts.Load(); last != nil {
 		l.Registry.Fronts.Inherit(*last, t.Started)
+	} else if address, _ := ls.gateway.Get(0); address != "" {
+		l.Registry.Fronts.Inherit([]wire.ServerOverview{{Role: wire.RoleLastGateway, Address: address}}, t.Started)
+	}
+	// The controllers run the rounds of the other tables, because they wait for some of those rounds.
+	for _, round := range []shared.Round{t.Backups.Lead(), t.Owners.Lead(), t.KnownSets.Lead(), ls.gateway.Lead()} {
+		t.Jobs.Start(func() {
+			round(t.Ctx)
+			t.EveryPulse(nil, func() { round(t.Ctx) })
+		})
 	}
 	l.start(view, func() { ls.Filling.Store(l) })
 	t.Filling.Store(false)

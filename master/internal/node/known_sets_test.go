@@ -4,27 +4,33 @@ import (
 	"log/slog"
 	"testing"
 
+	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
+	"weed/master/internal/async"
 	"weed/master/state"
 )
+
+func nodeOf(cluster clusterid.ID, dir string) *Node {
+	n := New(Config{MetaDir: dir}, slog.New(slog.DiscardHandler), async.RealTime{})
+	n.Machine.Apply(state.SetClusterID(state.ClusterID(cluster)).Bytes())
+	return n
+}
 
 func TestKnownSetsAreBoundedAndBelongToTheirCluster(t *testing.T) {
 	dir, own := t.TempDir(), clusterid.New()
 	open := func(cluster clusterid.ID, sets uint64) *KnownSets {
-		n := &Node{Cfg: Config{MetaDir: dir}, Log: slog.New(slog.DiscardHandler), Machine: state.New()}
-		n.Machine.Apply(state.SetClusterID(state.ClusterID(cluster)).Bytes())
-		k := &KnownSets{node: n, has: map[uint64]bool{}}
+		k := &nodeOf(cluster, dir).KnownSets
 		for id := range sets {
-			k.Note(&state.Set{ID: id + 1, State: state.ReadOnly})
+			k.Note(&state.Set{ID: id + 1, First: blob.VolumeID(id + 1), State: state.ReadOnly})
 		}
-		if err := k.update(); err != nil {
+		if err := k.Save(); err != nil {
 			t.Fatal(err)
 		}
 		return k
 	}
 	open(own, maxRemovedSets+1)
-	if k := open(own, 0); k.Has(1) || !k.Has(2) || len(k.ids) != maxRemovedSets {
-		t.Errorf("%d sets after a restart", len(k.ids))
+	if k := open(own, 0); k.Has(1) || !k.Has(2) || len(k.All()) != maxRemovedSets {
+		t.Errorf("%d sets after a restart", len(k.All()))
 	}
 	k := open(clusterid.New(), 0)
 	if k.Note(&state.Set{ID: 2, State: state.Creating}); k.Has(2) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"math/rand/v2"
-	"path/filepath"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,6 +14,7 @@ import (
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/task/outage"
 	"weed/master/internal/async"
+	"weed/master/internal/shared"
 	"weed/master/state"
 	"weed/raftstore"
 )
@@ -56,16 +56,19 @@ type Commander interface {
 
 // A Node is what every master has, whether it leads or not.
 type Node struct {
-	Cfg       Config
-	Log       *slog.Logger
-	Clock     async.Clock
-	Now       func() time.Time // the clock by which servers expire: Clock.Now, unless the owner replaces it
-	Random    func() uint64    // for placement and the ids of codes: rand.Uint64, unless a simulator replaces it
-	Machine   *state.Machine
-	Lineage   *Lineage
-	Metrics   Counters
+	Cfg     Config
+	Log     *slog.Logger
+	Clock   async.Clock
+	Now     func() time.Time // the clock by which servers expire: Clock.Now, unless the owner replaces it
+	Random  func() uint64    // for placement and the ids of codes: rand.Uint64, unless a simulator replaces it
+	Machine *state.Machine
+	Lineage *Lineage
+	Metrics Counters
+	Clocks  Clocks
+	// Shared has the tables below, and those of the leader's controllers.
+	Shared    *shared.Tables
 	Backups   Backups
-	Clocks    Clocks
+	LastDrain *shared.Table[int, DrainOrder]
 	KnownSets KnownSets
 	Owners    Owners
 	// Troubles logs the failures that requests and heartbeats meet again and again.
@@ -84,12 +87,28 @@ type Node struct {
 // New returns a node with an empty state.
 func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
 	n := &Node{Cfg: cfg, Log: log, Clock: clock, Now: clock.Now, Random: rand.Uint64, Machine: state.New(), Troubles: outage.NewSet(log)}
-	n.Lineage, n.Backups.path = &Lineage{node: n}, filepath.Join(cfg.MetaDir, "backup.json")
+	n.Lineage = &Lineage{node: n}
 	n.Clocks = Clocks{Clock: trustedtime.New(), cfg: &n.Cfg, heard: map[string]heardClock{}}
-	n.KnownSets = KnownSets{node: n, has: map[uint64]bool{}}
-	n.Owners.node = n
+	n.Shared = shared.New(shared.Host{Dir: cfg.MetaDir, Log: log, Troubles: n.Troubles, Clock: clock, Cluster: n.ClusterID, Others: n.soundMasters,
+		Post: func(ctx context.Context, master string, request, response *shared.Message) error {
+			return n.Client.PostJSON(ctx, master, shared.Path, request, response)
+		}})
+	n.Backups, n.KnownSets, n.Owners, n.LastDrain = newBackups(n), newKnownSets(n), newOwners(n), newLastDrain(n)
 	return n
 }
+
+// soundMasters returns the other masters that report no trouble. A request to a master whose disk hangs would hang too.
+func (n *Node) soundMasters() (others []string) {
+	for _, member := range n.Store.Members() {
+		if member.ID != n.Cfg.Address && member.Trouble == "" {
+			others = append(others, member.ID)
+		}
+	}
+	return others
+}
+
+// RevisionAfter returns the revision for a change of a shared entry. The clock lets it win over changes that this master has missed.
+func (n *Node) RevisionAfter(last int64) int64 { return max(last+1, n.Now().UnixMilli()) }
 
 // Propose puts a command through Raft, within the term and a time limit.
 func Propose[R any](ctx context.Context, to *raftstore.Store, command state.Command[R]) (R, error) {

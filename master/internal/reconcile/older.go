@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
+	"weed/master/internal/shared"
 	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
@@ -20,7 +20,7 @@ import (
 const (
 	// recallWait is how long a copy that has restarted waits for a new leader to ask the other masters for their lengths.
 	recallWait = time.Second
-	// sendTimeout bounds one post of lengths, which the end of a term may wait for.
+	// sendTimeout bounds the last round, which the end of a term waits for.
 	sendTimeout = 500 * time.Millisecond
 )
 
@@ -31,23 +31,23 @@ type Lengths struct {
 	extents  *Extents
 	due      chan struct{}
 	recalled atomic.Bool // the other masters have responded, or have had the time
-	// missed has the masters whose last post has failed, with the time. They get all lengths again.
-	missed sync.Map
 }
 
 // start recalls the lengths, and shares the new lengths until the term ends.
 func (l *Lengths) start() {
 	t := l.term
-	_, own := l.extents.all()
-	t.Tree.Recall(own)
+	t.Tree.Recall(reachedOf(l.extents.table.All()))
 	t.Jobs.Start(func() {
 		defer time.AfterFunc(recallWait, func() { l.recalled.Store(true) }).Stop()
 		l.eachOther(l.recall)
 		l.recalled.Store(true)
 	})
 	t.Jobs.Start(func() {
-		t.EveryPulse(l.due, l.share)
-		l.share() // masters often stop together with their volume servers
+		round := l.extents.table.Lead()
+		t.EveryPulse(l.due, func() { l.share(t.Ctx, round) })
+		ctx, cancel := t.Clock.WithTimeout(context.WithoutCancel(t.Ctx), "", sendTimeout)
+		defer cancel()
+		l.share(ctx, round) // masters often stop together with their volume servers
 	})
 }
 
@@ -67,42 +67,16 @@ func (l *Lengths) recall(master string) {
 	t := l.term
 	ctx, cancel := context.WithTimeout(t.Ctx, node.OrderTimeout)
 	defer cancel()
-	var theirs wire.Extents
-	if t.Client.GetJSON(ctx, master, wire.PathExtents, &theirs) == nil && theirs.Cluster == t.ClusterID().String() {
-		t.Tree.Recall(reachedOf(&theirs))
-	}
+	// A master that is away can't add anything.
+	_ = l.extents.table.Fetch(ctx, master, func(theirs []wire.Extent) { t.Tree.Recall(reachedOf(theirs)) })
 }
 
-func (l *Lengths) share() {
-	t := l.term
-	cluster, changed, all := t.ClusterID().String(), t.Tree.TakeChangedLengths(), sync.OnceValue(t.Tree.Reached)
-	l.extents.put(cluster, changed)
-	l.eachOther(func(master string) {
-		volumes := changed
-		if at, missed := l.missed.Load(master); missed {
-			// A master that is down, or too old for this route, must not cost a walk over all volumes in each interval.
-			if t.Ctx.Err() != nil || t.Clock.Now().Sub(at.(time.Time)) < t.Cfg.Pulse || !l.send(master, cluster, nil) {
-				return
-			}
-			l.missed.Delete(master)
-			volumes = all()
-		}
-		for some := range slices.Chunk(volumes, wire.MaxExtents) {
-			if !l.send(master, cluster, some) {
-				return
-			}
-		}
-	})
-}
-
-func (l *Lengths) send(master, cluster string, volumes []topology.Reached) bool {
-	ctx, cancel := l.term.Clock.WithTimeout(context.WithoutCancel(l.term.Ctx), master, sendTimeout)
-	defer cancel()
-	err := l.term.Client.PostJSON(ctx, master, wire.PathExtents, wireExtents(cluster, volumes), nil)
-	if err != nil {
-		l.missed.Store(master, l.term.Clock.Now())
+func (l *Lengths) share(ctx context.Context, round shared.Round) {
+	recalled := l.recalled.Load()
+	l.extents.table.Put(wireExtents(l.term.Tree.TakeChangedLengths())...)
+	if recalled { // before that, this master's stale lengths would replace the better lengths of the others
+		round(ctx)
 	}
-	return err == nil
 }
 
 // Admit refuses a configuration that leaves out a member while its primary and the member that asks lack records that were committed.

@@ -61,6 +61,7 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 	}
 	c.Freeing.touch = c.touch
 	c.Freeing.now, c.Drains.c, c.balancer.c = t.Now, c, c
+	c.Drains.share = t.LastDrain.Lead()
 	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, begun: idSet{}, twinned: idSet{},
 		last: &plan.Cluster{}}
 	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}

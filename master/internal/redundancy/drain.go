@@ -2,6 +2,7 @@ package redundancy
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,14 +15,17 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/plan"
+	"weed/master/internal/shared"
 	"weed/master/state"
 )
 
 // Drains marks servers as leaving. The marks are in the records, so a new leader continues.
 type Drains struct {
-	c *Controller
+	c     *Controller
+	share shared.Round // of Node.LastDrain
 
 	changing  sync.Mutex       // held during a check, and while marks are recorded
+	asked     bool             // the other masters were asked for the last order; guarded by changing
 	following sync.Mutex       // guards marked
 	marked    []state.ServerID // in the topology
 
@@ -35,18 +39,65 @@ type Drains struct {
 func (d *Drains) Begin(names []state.ServerID, dry bool) error {
 	d.changing.Lock()
 	defer d.changing.Unlock()
+	if err := d.complete(); err != nil {
+		return err
+	}
 	marked := d.c.term.Machine.View().Draining()
 	names = slices.DeleteFunc(slices.Clone(names), func(name state.ServerID) bool { return !dry && slices.Contains(marked, name) })
 	if _, err := d.check(names, false); err != nil || dry {
 		return err
 	}
-	d.set(func() { d.recording = names })
-	defer d.set(func() { d.recording = nil })
-	return d.record(names, true)
+	return d.change(names, true)
 }
 
 // End cancels the drains of some servers. Pieces that were moved stay where they are.
-func (d *Drains) End(names ...state.ServerID) error { return d.record(names, false) }
+func (d *Drains) End(names ...state.ServerID) error {
+	d.changing.Lock()
+	defer d.changing.Unlock()
+	if err := d.complete(); err != nil {
+		return err
+	}
+	return d.change(names, false)
+}
+
+// change records some marks. The other masters get an order for several marks first, so any leader can complete it.
+func (d *Drains) change(names []state.ServerID, on bool) error {
+	if len(names) < 2 {
+		return d.record(names, on)
+	}
+	d.announce(names, on)
+	return d.carryOut(names, on)
+}
+
+func (d *Drains) announce(names []state.ServerID, on bool) {
+	t := d.c.term
+	last, _ := t.LastDrain.Get(0)
+	t.LastDrain.Put(node.DrainOrder{Servers: names, On: on, Revision: t.RevisionAfter(last.Revision)})
+	_ = t.LastDrain.Save() // it has logged the failure, and a bad disk must not prevent a drain
+	d.share(t.Ctx)
+}
+
+func (d *Drains) carryOut(names []state.ServerID, on bool) error {
+	if err := d.record(names, on); err != nil {
+		return err
+	}
+	d.announce(nil, false)
+	return nil
+}
+
+// complete records the rest of an order that was interrupted, also under another leader.
+func (d *Drains) complete() error {
+	t := d.c.term
+	// Another master may know of an order, or may know that this order is complete.
+	if order, _ := t.LastDrain.Get(0); !d.asked || len(order.Servers) > 0 {
+		d.share(t.Ctx)
+		d.asked = true
+	}
+	if order, _ := t.LastDrain.Get(0); len(order.Servers) > 0 {
+		return d.carryOut(order.Servers, order.On)
+	}
+	return nil
+}
 
 func (d *Drains) set(change func()) {
 	d.c.mu.Lock()
@@ -55,9 +106,14 @@ func (d *Drains) set(change func()) {
 }
 
 func (d *Drains) record(names []state.ServerID, on bool) error {
+	if on {
+		d.set(func() { d.recording = names })
+		defer d.set(func() { d.recording = nil })
+	}
 	defer d.follow()
 	for _, name := range names {
-		if _, err := node.Propose(d.c.term.Ctx, d.c.term.Store, state.SetDraining(name, on)); err != nil {
+		_, err := node.Propose(d.c.term.Ctx, d.c.term.Store, state.SetDraining(name, on))
+		if err != nil && !errors.Is(err, state.ErrNoServer) { // a server whose record was removed meanwhile holds nothing
 			return fmt.Errorf("record whether server %s is to be drained: %w", d.c.term.AddressOf(name), err)
 		}
 	}
@@ -116,8 +172,11 @@ var drainPaused = outage.Kind{Began: "the drain is paused", Over: "the drain is 
 
 // review pauses the drains for as long as they would be refused. Otherwise they would fill the other disks, and stop all writes.
 func (d *Drains) review() {
+	d.share(d.c.term.Ctx)
 	d.changing.Lock()
 	defer d.changing.Unlock()
+	d.asked = true
+	_ = d.complete() // Raft reports its own trouble, and the next review tries again
 	if t := d.c.term; !t.Warming() {
 		failed, err := d.check(t.Machine.View().Draining(), true)
 		t.Troubles.Note(&drainPaused, nil, err)

@@ -2,20 +2,13 @@ package stores
 
 import (
 	"cmp"
-	"encoding/json"
-	"errors"
-	"io/fs"
-	"maps"
-	"os"
-	"path/filepath"
+	"context"
 	"slices"
-	"sync"
 
 	"weed/internal/cluster/clusterid"
-	"weed/internal/disk/vfs"
-	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/shared"
 )
 
 const (
@@ -26,66 +19,66 @@ const (
 
 // A Book has the records of one master, whether that master leads or not.
 type Book struct {
-	node *node.Node
-
-	mu      sync.Mutex
-	records map[string]wire.StoreRecord // by id; nil until the file was read
-	unsaved bool
+	node  *node.Node
+	table *shared.Table[string, wire.StoreRecord]
 }
 
 // NewBook returns a Book that reads its file when it is first used.
-func NewBook(n *node.Node) *Book { return &Book{node: n} }
+func NewBook(n *node.Node) *Book {
+	b := &Book{node: n}
+	b.table = shared.NewTable(n.Shared, shared.Kind[string, wire.StoreRecord]{
+		File: fileName, Encode: shared.EncodeJSON[wire.StoreRecord], Decode: shared.DecodeJSON[wire.StoreRecord], Older: b.askOlder,
+		PerPage: maxRecords, // a new leader must get all locks with one request
+		Key:     func(r wire.StoreRecord) string { return r.ID },
+		Merge: func(own, theirs wire.StoreRecord) (wire.StoreRecord, bool) {
+			return theirs, theirs.Revision > own.Revision
+		},
+		// A forgotten record stays as long as it fits, so that a master that was away does not bring the store back.
+		Surplus: func(all []wire.StoreRecord) []wire.StoreRecord {
+			slices.SortFunc(all, func(x, y wire.StoreRecord) int { return cmp.Or(byWorth(x, y), cmp.Compare(x.ID, y.ID)) })
+			return all[:max(len(all)-maxRecords, 0)]
+		},
+	})
+	return b
+}
 
-// Exchange takes the newer records of another master, and returns all records.
+// Exchange takes the newer records of a leader up to 0.7.0, and returns all records.
 func (b *Book) Exchange(theirs wire.StoreRecords) wire.StoreRecords {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.node.ClusterID().IsZero() { // this master has not caught up, and can't tell whose records its file has
-		return wire.StoreRecords{}
-	}
-	b.load()
-	b.merge(theirs)
-	b.save()
+	b.table.Put(b.ofOwnCluster(theirs)...)
+	_ = b.table.Save() // it has logged the failure
 	return b.all()
+}
+
+func (b *Book) askOlder(ctx context.Context, master string, _ []wire.StoreRecord, _ bool) ([]wire.StoreRecord, error) {
+	var theirs wire.StoreRecords
+	err := b.node.Client.PostJSON(ctx, master, wire.PathStoreExchange, b.all(), &theirs)
+	return b.ofOwnCluster(theirs), err
+}
+
+func (b *Book) ofOwnCluster(theirs wire.StoreRecords) []wire.StoreRecord {
+	if id, err := clusterid.Parse(theirs.Cluster); err != nil || id.Compare(b.node.ClusterID()) == clusterid.Strange {
+		return nil
+	}
+	return theirs.Records
 }
 
 // known returns the records that are not forgotten, by id.
 func (b *Book) known() []wire.StoreRecord {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.load()
 	return slices.DeleteFunc(b.all().Records, func(r wire.StoreRecord) bool { return r.Forgotten })
 }
 
 // put writes a record with a new revision.
 func (b *Book) put(r wire.StoreRecord) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.load()
-	r.Revision = max(b.records[r.ID].Revision+1, b.node.Now().UnixMilli())
-	b.merge(wire.StoreRecords{Cluster: b.node.ClusterID().String(), Records: []wire.StoreRecord{r}})
-	b.save()
+	last, _ := b.table.Get(r.ID)
+	r.Revision = b.node.RevisionAfter(last.Revision)
+	b.table.Put(r)
+	_ = b.table.Save() // it has logged the failure
 }
 
 func (b *Book) all() wire.StoreRecords {
-	records := slices.SortedFunc(maps.Values(b.records), func(x, y wire.StoreRecord) int { return cmp.Compare(x.ID, y.ID) })
+	records := b.table.All()
+	slices.SortFunc(records, func(x, y wire.StoreRecord) int { return cmp.Compare(x.ID, y.ID) })
 	return wire.StoreRecords{Cluster: b.node.ClusterID().String(), Records: records}
-}
-
-// merge takes the newer records. A recovered cluster keeps the records of the cluster that it came from.
-func (b *Book) merge(theirs wire.StoreRecords) {
-	if id, err := clusterid.Parse(theirs.Cluster); err != nil || id.Compare(b.node.ClusterID()) == clusterid.Strange {
-		return
-	}
-	for _, r := range theirs.Records {
-		if r.Revision > b.records[r.ID].Revision {
-			b.records[r.ID], b.unsaved = r, true
-		}
-	}
-	// A forgotten record stays as long as it fits, so that a master that was away does not bring the store back.
-	for len(b.records) > maxRecords {
-		delete(b.records, slices.MinFunc(b.all().Records, byWorth).ID)
-	}
 }
 
 // byWorth puts forgotten records first, then records without locks, and then old records.
@@ -97,45 +90,4 @@ func byWorth(x, y wire.StoreRecord) int {
 		return -1
 	}
 	return 1
-}
-
-func (b *Book) path() string { return filepath.Join(b.node.Cfg.MetaDir, fileName) }
-
-func (b *Book) load() {
-	if b.records != nil {
-		return
-	}
-	b.records = map[string]wire.StoreRecord{}
-	var kept wire.StoreRecords
-	content, err := os.ReadFile(b.path())
-	if err == nil {
-		err = json.Unmarshal(content, &kept)
-	}
-	if err == nil {
-		b.merge(kept)
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		b.node.Log.Warn("the list of metadata stores can't be read: it is rebuilt from the other masters and the running filers", "file", b.path(), "error", err)
-	}
-	b.unsaved = false
-}
-
-var notSaved = outage.Kind{Began: "the list of metadata stores can't be written: after a restart a lost store may go unnoticed",
-	Over: "the list of metadata stores is written again"}
-
-// save writes the file if a record has changed. After a failure, the next exchange tries again.
-func (b *Book) save() {
-	if !b.unsaved {
-		return
-	}
-	err := b.write()
-	b.node.Troubles.Note(&notSaved, nil, err)
-	b.unsaved = err != nil
-}
-
-func (b *Book) write() error {
-	content, err := json.Marshal(b.all())
-	if err != nil {
-		return err
-	}
-	return vfs.Replace(vfs.OS, b.path(), 0o600, append(content, '\n'))
 }

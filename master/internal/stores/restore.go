@@ -1,8 +1,6 @@
 package stores
 
 import (
-	"fmt"
-
 	"weed/internal/wire"
 )
 
@@ -17,10 +15,5 @@ func (b *Book) Restore(records []wire.StoreRecord) error {
 	for _, r := range records {
 		b.put(wire.StoreRecord{ID: r.ID, Location: "a backup of " + r.Location, Locks: r.Locks})
 	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.unsaved {
-		return fmt.Errorf("%s can't be written", b.path())
-	}
-	return nil
+	return b.table.Save()
 }

@@ -11,15 +11,14 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
+	"weed/master/internal/shared"
 	"weed/master/internal/term"
 )
 
 const (
 	// silence is the time after which a server that does not report counts as stopped.
-	silence = 5 * wire.StoreReportInterval
-	// exchangeTimeout bounds the wait for another master.
-	exchangeTimeout = time.Second
-	maxUsers        = 4096
+	silence  = 5 * wire.StoreReportInterval
+	maxUsers = 4096
 )
 
 // A user is a server with a store. Servers on different machines may report the same address, such as localhost:8888.
@@ -39,6 +38,7 @@ type Controller struct {
 
 	term    *term.Term
 	book    *Book
+	share   shared.Round
 	changed chan struct{} // asks for an exchange at once
 
 	deleting sync.Mutex // orders deletions of collections and new locks; taken before mu
@@ -53,7 +53,7 @@ type Controller struct {
 
 // New returns the controller of a term.
 func New(t *term.Term, book *Book) *Controller {
-	return &Controller{term: t, book: book, changed: make(chan struct{}, 1), uses: map[user]use{},
+	return &Controller{term: t, book: book, share: book.table.Lead(), changed: make(chan struct{}, 1), uses: map[user]use{},
 		Strangers: &Strangers{term: t, refused: map[string]refusedServer{}}}
 }
 
@@ -64,18 +64,9 @@ func (c *Controller) Start() {
 	c.term.Jobs.Start(c.keepReviewing)
 }
 
-// exchange gives the other masters the records, and takes their newer records. A master that is down, troubled or of an earlier release is skipped.
+// exchange gives the other masters the records, and takes their newer records.
 func (c *Controller) exchange() {
-	ctx, cancel := c.term.Clock.WithTimeout(c.term.Ctx, "", exchangeTimeout)
-	defer cancel()
-	own, members := c.book.Exchange(wire.StoreRecords{}), c.term.Store.Members()
-	async.Each(c.term.Clock, len(members), func(i int) {
-		var theirs wire.StoreRecords
-		if members[i].ID != c.term.Cfg.Address && members[i].Trouble == "" &&
-			c.term.Client.PostJSON(ctx, members[i].ID, wire.PathStoreExchange, &own, &theirs) == nil {
-			c.book.Exchange(theirs)
-		}
-	})
+	c.share(c.term.Ctx)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.exchanged = true

@@ -3,6 +3,7 @@ package stores
 import (
 	"errors"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -198,7 +199,7 @@ func TestBook(t *testing.T) {
 		t.Fatalf("after outdated and foreign records: %+v", known)
 	}
 
-	if err := os.WriteFile(f.book.path(), []byte("damaged"), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(f.Cfg.MetaDir, fileName), []byte("damaged"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if now := NewBook(f.Node).Exchange(before); len(now.Records) != 1 {
