@@ -1,8 +1,10 @@
 package storage
 
 import (
+	"fmt"
 	"os"
 	"path"
+	"slices"
 
 	"weed/internal/blob"
 	"weed/internal/disk/vfs"
@@ -62,13 +64,28 @@ func (r *recovery) noteLostEnd(load idxLoad, datLength int64) error {
 // asideSuffix ends the names of the files that SetAside keeps.
 const asideSuffix = ".damaged"
 
+// asideSuffixes returns the suffixes of the copies of a volume that were set aside, the oldest first, and the suffix for the next copy.
+// No copy replaces an earlier copy: a copy that fails while it is being filled has less than the copy before it.
+func (f Files) asideSuffixes() (used []string, next string, _ error) {
+	for next = asideSuffix; ; next = fmt.Sprintf(".%d%s", len(used)+1, asideSuffix) {
+		if _, err := f.FS.Stat(f.Base() + ".dat" + next); err != nil {
+			return used, next, ignoreMissing(err)
+		}
+		used = append(used, next)
+	}
+}
+
 // SetAside is Reopen for a volume that is DamagedWhenOpened or Foreign: an empty one takes its place, to be filled from another copy. The old files
 // stay under other names until DropAside, since that copy may fail before it is done.
 func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
 	return s.reopen(id, func(v *Volume) bool { return v.LostEnd() || v.DamagedWhenOpened() || v.foreign }, func(old *Volume) (*Volume, error) {
+		_, suffix, err := old.files().asideSuffixes()
+		if err != nil {
+			return nil, err
+		}
 		// The log goes first, durably. Without its other files it would pass for a whole one.
 		for _, ext := range []string{".dat", ".idx", ".crc", ".sum", ".meta"} {
-			if err := ignoreMissing(old.fs.Rename(old.base+ext, old.base+ext+asideSuffix)); err != nil {
+			if err := ignoreMissing(old.fs.Rename(old.base+ext, old.base+ext+suffix)); err != nil {
 				return nil, err
 			}
 			if err := old.fs.SyncDir(path.Dir(old.base)); err != nil {
@@ -83,9 +100,22 @@ func (s *Store) SetAside(id blob.VolumeID) (*Volume, error) {
 // HasAside reports whether files are left that SetAside has kept.
 func (v *Volume) HasAside() bool { return v.aside.Load() }
 
-// OpenAside opens the log that SetAside has kept, for reading.
+// OpenAside opens the first log that SetAside has kept, for reading.
+//
+// Deprecated: use OpenAsides.
 func (v *Volume) OpenAside() (vfs.File, error) {
 	return v.fs.OpenFile(v.base+".dat"+asideSuffix, os.O_RDONLY, 0)
+}
+
+// OpenAsides opens all logs that SetAside has kept, as far as they can be read.
+func (v *Volume) OpenAsides() (logs []vfs.File) {
+	suffixes, _, _ := v.files().asideSuffixes() // those before a failure are still of use
+	for _, suffix := range suffixes {
+		if log, err := v.fs.OpenFile(v.base+".dat"+suffix, os.O_RDONLY, 0); err == nil {
+			logs = append(logs, log)
+		}
+	}
+	return logs
 }
 
 // DropAside removes those files.
@@ -93,11 +123,20 @@ func (v *Volume) DropAside() error {
 	if !v.HasAside() {
 		return nil
 	}
-	for _, ext := range []string{".meta", ".crc", ".sum", ".idx", ".dat"} { // the log last: it is what a start looks for
-		if err := ignoreMissing(v.fs.Remove(v.base + ext + asideSuffix)); err != nil {
+	suffixes, _, err := v.files().asideSuffixes()
+	if err != nil {
+		return err
+	}
+	for _, suffix := range slices.Backward(suffixes) { // the first log last: it is what a start looks for
+		for _, ext := range []string{".meta", ".crc", ".sum", ".idx", ".dat"} {
+			if err := ignoreMissing(v.fs.Remove(v.base + ext + suffix)); err != nil {
+				return err
+			}
+		}
+		if err := v.fs.SyncDir(path.Dir(v.base)); err != nil {
 			return err
 		}
 	}
 	v.aside.Store(false)
-	return v.fs.SyncDir(path.Dir(v.base))
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -119,4 +120,31 @@ func TestWholeVolumeIsNotSetAside(t *testing.T) {
 		t.Error(err)
 	}
 	wantBlobsAfterRestart(t, disk, testDir, 1, 2)
+}
+
+func TestSecondSetAsideKeepsTheFirstFiles(t *testing.T) {
+	f, first := withLostEnd(t, SyncAlways, 0), []byte("the log of the first copy")
+	disk := f.disk(t)
+	if err := vfs.Replace(disk, testBase+".dat.damaged", 0o600, first); err != nil {
+		t.Fatal(err)
+	}
+	s := openTestStore(t, disk, Config{})
+	defer closeStore(t, s)
+	v, err := s.SetAside(7)
+	if err != nil || !bytes.Equal(readTestFile(t, disk, testBase+".dat.damaged"), first) || !bytes.Equal(readTestFile(t, disk, testBase+".dat.2.damaged"), f.dat) {
+		t.Fatalf("a log is lost: %v", err)
+	}
+	logs := v.OpenAsides()
+	if len(logs) != 2 {
+		t.Fatalf("a repair finds %d logs", len(logs))
+	}
+	if err := errors.Join(logs[0].Close(), logs[1].Close(), v.DropAside()); err != nil {
+		t.Fatal(err)
+	}
+	left, _ := disk.ReadDir(testDir)
+	for _, entry := range left {
+		if strings.HasSuffix(entry.Name(), asideSuffix) {
+			t.Error(entry.Name(), "is left")
+		}
+	}
 }

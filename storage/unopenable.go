@@ -10,9 +10,6 @@ import (
 	"weed/internal/disk/vfs"
 )
 
-// damagedSuffix ends the names of the files of a volume that could not be opened, once a new copy has taken their place.
-const damagedSuffix = ".damaged"
-
 // unopenables are the volumes that were too damaged to be opened.
 type unopenables struct {
 	files sync.Map // blob.VolumeID -> Files
@@ -29,15 +26,19 @@ func (u *unopenables) note(f Files, err error) {
 
 // makeWay renames the files of a volume that was too damaged to be opened, so that a new copy can be created. The masters know nothing
 // of these files, and would wait for ever for a report of that copy. The files are kept, because they may have the only intact bytes of
-// a blob. They replace the files of an earlier call, so their space is bounded.
+// a blob.
 func (u *unopenables) makeWay(id blob.VolumeID, log *slog.Logger) error {
 	found, isUnopenable := u.files.Load(id)
 	if !isUnopenable {
 		return nil
 	}
 	f := found.(Files)
+	_, suffix, err := f.asideSuffixes()
+	if err != nil {
+		return err
+	}
 	for _, extension := range []string{".dat", ".idx", ".meta"} { // the log first: without it, the other files are no volume
-		if err := f.FS.Rename(f.Base()+extension, f.Base()+extension+damagedSuffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := f.FS.Rename(f.Base()+extension, f.Base()+extension+suffix); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
@@ -46,6 +47,6 @@ func (u *unopenables) makeWay(id blob.VolumeID, log *slog.Logger) error {
 	}
 	u.files.Delete(id)
 	log.Warn("a new copy replaces a volume that can't be opened: delete the old files when volume.check passes",
-		"volume", id, "files", f.Base()+".*"+damagedSuffix)
+		"volume", id, "files", f.Base()+".*"+asideSuffix)
 	return nil
 }

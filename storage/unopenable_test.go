@@ -31,7 +31,7 @@ func TestCopyReplacesAVolumeThatCannotBeOpened(t *testing.T) {
 		t.Errorf("a new volume with the same id: %v", err)
 	}
 	_, err = s.CreateCopy(7, "", blob.Placement{}, blob.TTL{}, 0, SuperblockSize)
-	if kept, _ := os.ReadFile(log + damagedSuffix); errors.Join(err, s.Close()) != nil || string(kept) != damaged {
+	if kept, _ := os.ReadFile(log + asideSuffix); errors.Join(err, s.Close()) != nil || string(kept) != damaged {
 		t.Fatalf("%v, and the old log has %q", err, kept)
 	}
 	s = open()

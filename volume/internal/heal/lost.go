@@ -97,9 +97,7 @@ func (h *Healer) wakeOthers(v *replica.Volume) {
 func (h *Healer) mendFromOldFiles(v *replica.Volume, d storage.Damage, end int64) (repaired bool) {
 	files := h.node.OldLogs(v.ID())
 	if v.HasAside() {
-		if aside, err := v.OpenAside(); err == nil {
-			files = append(files, aside)
-		}
+		files = append(files, v.OpenAsides()...)
 	}
 	for _, f := range files {
 		repaired = repaired || h.mendFromOld(v, d, end, f.Name(), func(p []byte, offset int64) error { return record.ReadFull(f, p, offset) }) == nil
