@@ -50,6 +50,9 @@ func (h *holdings) add(v *Volume) {
 	if _, isCoded := v.Coding(); isCoded {
 		h.hasCoded = true
 	}
+}
+
+func (h *holdings) addOwed(v *Volume) {
 	if v.HollowBelow() > 0 {
 		h.owed = max(h.owed, uint64(v.Status().CopyBytes()))
 	}
@@ -89,6 +92,12 @@ func (s *Store) reserve(u vfs.Usage, h holdings) uint64 {
 			copyBytes += copyBytes / 2
 		}
 		reserve = max(reserve, copyBytes+lastBytes(u))
+	}
+	if h.owed > 0 {
+		// A put into a hollow log takes its space twice, because the copy grows too. So blobs get only half of what is left. The size of
+		// the copy is also the margin for the puts that are in flight when the allowance ends.
+		reserve += h.owed
+		reserve += lessOr0(u.FreeBytes+h.copied, reserve) / 2
 	}
 	return reserve
 }

@@ -71,6 +71,12 @@ func (s *Store) measure() []DirectoryStatus {
 		status.Usage = usage
 		status.SpareBytes, status.CopyBytes = math.MaxInt64, math.MaxInt64 // where the system does not tell
 		if usage.TotalBytes > 0 {
+			// This follows the look at the disk, so the space of new holes never counts as spare.
+			for _, p := range *s.volumes.Load() {
+				if p.dir == i {
+					held[i].addOwed(p.Volume)
+				}
+			}
 			status.reserveBytes = s.reserve(usage, held[i])
 			lent := held[i].lent(usage, s.cfg.Now())
 			status.ShortBytes = d.short(usage, status.reserveBytes, lent)

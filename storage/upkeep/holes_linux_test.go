@@ -281,3 +281,22 @@ func TestNoHolesForACompactionThatAFutureTimeStops(t *testing.T) {
 	d.totalBytes = full
 	d.wantNoCompaction(t, v)
 }
+
+// Clients take all the space that the store offers between the holes and the copy.
+func TestPutsLeaveTheSpaceOfHolesToTheCopy(t *testing.T) {
+	d, v := filledDisk(t, false)
+	deleteUpTo(t, v, 16)
+	if _, err := Alone(v).Compact(CompactOptions{Pace: func(int) error { return io.ErrClosedPipe }}); !errors.Is(err, io.ErrClosedPipe) {
+		t.Fatal(err)
+	}
+	must(t, v.Close())
+	s, err := storage.OpenStore(d, []storage.Directory{{Path: d.dir}}, storage.Config{})
+	must(t, err)
+	defer s.Close()
+	v, _ = s.Volume(7)
+	for key := range blob.Key(s.Directories()[0].SpareBytes / largeBytes) {
+		(&copyOnDisk{Volume: v, t: t}).put(21+key, largeData(key))
+	}
+	_, err = Alone(v).Compact(CompactOptions{})
+	must(t, err)
+}
