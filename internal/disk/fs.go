@@ -36,6 +36,7 @@ type FS struct {
 	fence    atomic.Pointer[error]
 	changing atomic.Int32
 	removals removals
+	sharing  sharing
 
 	usageMu sync.Mutex
 	usage   vfs.Usage     // the latest result
@@ -53,7 +54,7 @@ const usagePatience = 250 * time.Millisecond
 
 // NewFS returns an FS that is not fenced.
 func NewFS(inner vfs.FS, watch *Watch, inPlace func() error) *FS {
-	return &FS{inner: inner, watch: watch, inPlace: inPlace}
+	return &FS{inner: inner, watch: watch, inPlace: inPlace, sharing: sharing{bytesOf: vfs.SharedBytes}}
 }
 
 // Fence refuses all later changes of names and small files with why.

@@ -22,6 +22,8 @@ const (
 	// Unfreed files matter from mostUnfreed on, or from one part in unfreedShare of the free space.
 	mostUnfreed, unfreedShare = 1 << 30, 8
 	mostRemovals              = mostUnfreed / leastRemoval
+	// A disk is nearly full with less spare space than about four full volumes: one part in tightShare, and at most mostTightBytes.
+	tightShare, mostTightBytes = 4, 128 << 30
 )
 
 // removals finds out whether the files that a directory removes give their space back. They don't while a snapshot holds them, and each
@@ -40,10 +42,12 @@ type removal struct {
 	file           fs.FileInfo
 	bytes, foreign int64 // foreign is as of the moment before
 	at             time.Time
+	// shared says that the file system has named these bytes as shared. Changes of the free space then say nothing about them.
+	shared bool
 }
 
-// mayHaveSnapshots is false for the file systems on which only a hard link keeps a removed file. There the writes of other programs can't
-// pass for a snapshot.
+// mayHaveSnapshots is false for the file systems on which only a hard link or a reflink copy keeps a removed file. There the writes of other
+// programs can't pass for a snapshot.
 func (m Mount) mayHaveSnapshots() bool {
 	return !m.IsVolatile() && !slices.Contains([]string{"ext2", "ext3", "ext4", "xfs"}, m.Type)
 }
@@ -63,19 +67,50 @@ func (f *FS) removing(name string, call func() error) error {
 			r.foreign = usedBytes(before) - f.removals.ownBytes.Load()
 		}
 	}
+	var shared int64
+	if before.TotalBytes == 0 && r.bytes >= leastRemoval && f.Mount.reportsSharing() {
+		shared, _ = f.sharing.bytesOf(name) // without it the file is not followed
+	}
 	if err := call(); err != nil {
 		return err
 	}
 	if f.removals.ownBytes.Add(-r.bytes); before.TotalBytes > 0 {
+		f.removals.follow(r)
+	} else if shared >= leastRemoval {
+		r.bytes, r.shared = shared, true
 		f.removals.follow(r)
 	}
 	return nil
 }
 
 // Unfreed returns the size of the removed files whose space has not come back, or 0 if that is too little to matter. lasts says that
-// the file system has had the time to free so much.
-func (f *FS) Unfreed(u vfs.Usage) (bytes uint64, lasts bool) {
-	return f.removals.unfreed(u, time.Now())
+// the file system has had the time to free so much. spareBytes is what new blobs may take of the disk.
+//
+// On a disk that is nearly full, the files count whose space would not come back. Each restart and each removalMemory would otherwise
+// allow another vacuum, until the disk is full.
+func (f *FS) Unfreed(dir string, u vfs.Usage, spareBytes uint64) (bytes uint64, lasts bool) {
+	bytes, lasts = f.removals.unfreed(u, time.Now())
+	tight := spareBytes < min(u.TotalBytes/tightShare, mostTightBytes)
+	if !f.Mount.reportsSharing() || !tight && !lasts {
+		return bytes, lasts
+	}
+	switch c := f.sharing.latest(f.inner, dir); {
+	case c.began.IsZero(): // a pause, until the first count has ended
+		return max(bytes, 1), lasts
+	case c.err != nil:
+	case c.bytes < leastRemoval: // further vacuums free their space, whatever other programs have written meanwhile
+		f.removals.forgetBefore(c.began)
+		return f.removals.unfreed(u, time.Now())
+	case tight && c.bytes >= spareBytes/2:
+		return max(bytes, c.bytes), true
+	}
+	return bytes, lasts
+}
+
+func (all *removals) forgetBefore(t time.Time) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	all.pending = slices.DeleteFunc(all.pending, func(r removal) bool { return r.at.Before(t) && (r.shared || time.Since(r.at) >= freeingTime) })
 }
 
 // usedBytes is good only for differences. It leaves the size out, because a ZFS dataset shrinks by what its snapshots hold.
@@ -105,7 +140,7 @@ func (all *removals) measure(usage func() (vfs.Usage, error)) (vfs.Usage, error)
 		if began.Sub(r.at) >= freeingTime {
 			enough = r.bytes / 2 // over hours, other programs free some space too
 		}
-		return r.foreign+r.bytes-foreign >= enough || began.Sub(r.at) >= removalMemory
+		return !r.shared && r.foreign+r.bytes-foreign >= enough || began.Sub(r.at) >= removalMemory
 	})
 	return u, nil
 }
@@ -116,9 +151,9 @@ func (all *removals) unfreed(u vfs.Usage, now time.Time) (bytes uint64, lasts bo
 	var lasting uint64
 	for i := range all.pending {
 		r := &all.pending[i]
-		if vfs.IsAbandoned(r.file) { // a slow download keeps one old log, and other vacuums would still free space
+		if !r.shared && vfs.IsAbandoned(r.file) { // a slow download keeps one old log, and other vacuums would still free space
 			r.at = now
-		} else if bytes += uint64(r.bytes); now.Sub(r.at) >= freeingTime {
+		} else if bytes += uint64(r.bytes); r.shared || now.Sub(r.at) >= freeingTime {
 			lasting += uint64(r.bytes)
 		}
 	}

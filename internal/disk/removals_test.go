@@ -22,15 +22,17 @@ type playedDisk struct {
 	files     *FS
 	dir       string
 	freeBytes uint64
+	spare     uint64
 	shrunk    uint64
 	pass      func(time.Duration) // lets fake time pass
 }
 
 func newPlayedDisk(t *testing.T, kind string, freeBytes uint64) *playedDisk {
 	t.Helper()
-	d := &playedDisk{FS: vfs.OS, t: t, dir: t.TempDir(), freeBytes: freeBytes}
+	d := &playedDisk{FS: vfs.OS, t: t, dir: t.TempDir(), freeBytes: freeBytes, spare: mostTightBytes}
 	d.files = NewFS(d, NewWatch(Config{}), func() error { return nil })
 	d.files.Mount.Type = kind
+	d.files.sharing.bytesOf = func(string) (int64, error) { return 0, errors.ErrUnsupported }
 	return d
 }
 
@@ -62,7 +64,7 @@ func (d *playedDisk) vacuum() { d.must(d.files.Rename(d.write("1.cpd"), d.write(
 func (d *playedDisk) want(bytes uint64, lasts bool) {
 	d.t.Helper()
 	u, err := d.files.Usage(d.dir)
-	if got, gotLasts := d.files.Unfreed(u); err != nil || got != bytes || gotLasts != lasts {
+	if got, gotLasts := d.files.Unfreed(d.dir, u, d.spare); err != nil || got != bytes || gotLasts != lasts {
 		d.t.Errorf("%d bytes are unfreed, and lasts is %v (%v); want %d and %v", got, gotLasts, err, bytes, lasts)
 	}
 }
@@ -133,4 +135,32 @@ func TestDownloadOfAnOldLogIsNoSnapshot(t *testing.T) {
 	vfs.Abandon(read)
 	d.want(0, false)
 	runtime.KeepAlive(read)
+}
+
+func TestReflinkCopyOnXFS(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, shared := newPlayedDisk(t, "xfs", 8*logBytes), int64(0)
+		d.files.sharing.bytesOf = func(string) (int64, error) { return shared, nil }
+		recount := func(after time.Duration) {
+			time.Sleep(after)
+			d.files.sharing.latest(d, d.dir)
+			synctest.Wait()
+		}
+		d.vacuum() // another program has taken the space
+		d.want(0, false)
+
+		shared = logBytes
+		d.vacuum()
+		recount(countEvery)
+		d.want(logBytes, true)
+		recount(removalMemory)
+		d.want(0, false)
+		d.spare = logBytes // too little for another try
+		d.want(logBytes, true)
+
+		d.vacuum()
+		shared = 0 // the copy is deleted, and another program has taken its space
+		recount(countEvery)
+		d.want(0, false)
+	})
 }

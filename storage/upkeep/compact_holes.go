@@ -15,6 +15,9 @@ func (x *compaction) checkHoles() error {
 		return x.noRoom
 	}
 	lacking := x.noRoom.NeedBytes - x.noRoom.RoomBytes
+	// A hole frees nothing where a reflink copy or a snapshot has the same blocks.
+	shared, _ := vfs.SharedBytes(x.from.Dat.Name())
+	lacking += shared
 	if int64(x.v.Status().DeletedBytes) < lacking {
 		return x.noRoom
 	}

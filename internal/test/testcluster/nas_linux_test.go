@@ -129,6 +129,41 @@ func TestSnapshotStopsAutomaticVacuums(t *testing.T) {
 	})
 }
 
+// Each restart forgets which vacuums have freed nothing.
+func TestReflinkCopyNeverLetsVacuumsFillTheDisk(t *testing.T) {
+	onNAS(t, func(n nas) {
+		const objects = 340
+		root, saved := n.dir, filepath.Join(n.dir, "saved")
+		n.mount("mount", "-o", "loop", n.image("700M", "/sbin/mkfs.xfs", "-q"), root)
+		n.dir = filepath.Join(root, "data")
+		n.alone(n.machine, "-secretFile="+n.secret, "-s3.config="+n.identities, "-volume.max=0", "-master.garbageThreshold=0.2")
+		n.store(objects)
+		n.Term()
+		n.run("cp", "-a", "--reflink=always", n.dir, saved)
+		n.Restart()
+		before := n.usage(root).FreeBytes
+		for i := range objects {
+			if i%20 < 9 {
+				n.awaitAnswer(http.MethodDelete, fmt.Sprint("/nas/", i), "", http.StatusNoContent)
+			}
+		}
+		n.awaitParts("the deletions are done", func(parts map[string]int) bool { return parts[problems.PartData] == objects*11/20 })
+		for range 6 {
+			n.Term()
+			n.Restart()
+			n.awaitVerdict(n.machine, 1, "Vacuums free no space in "+n.dir, "reflink copies")
+			after := n.usage(root).FreeBytes
+			if t.Logf("the free space has gone from %d to %d MiB", before>>20, after>>20); after < before/2 {
+				t.Fatal("the vacuums have gone on")
+			}
+		}
+		n.awaitAnswer(http.MethodPut, "/nas/new", n.content, http.StatusOK)
+		n.must(os.RemoveAll(saved))
+		n.awaitParts("the vacuums go on", func(parts map[string]int) bool { return parts[problems.PartGarbage] <= objects/6 })
+		n.awaitVerdict(n.machine, 0)
+	})
+}
+
 func TestBindMountsOfOneDiskAddUpToIt(t *testing.T) {
 	onNAS(t, func(n nas) {
 		shared := loopdisk.New(t, filepath.Join(t.TempDir(), "disk"), "2G").Dir

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -32,7 +33,7 @@ func (d *decision) encode() {
 	case !wanted || empty || !d.due():
 		return
 	}
-	d.Waits = d.obstacle()
+	d.Waits = cmp.Or(d.obstacle(), d.heldBySnapshots(d.Volume.Members))
 	if d.frees = d.Waits == ""; !d.frees || !d.hasTurn() {
 		return
 	}
@@ -41,6 +42,8 @@ func (d *decision) encode() {
 	dirty := float64(primary.DeletedByteCount) > mostKeptGarbage*float64(primary.SizeBytes) || primary.tailBytes() > primary.SizeBytes/slack
 	switch {
 	case !ok:
+	case d.heldBySnapshots(code.Holders) != "":
+		d.Waits, d.frees = d.heldBySnapshots(code.Holders), false
 	case !d.record.Sealed:
 		d.writeCode(d.record.Code, "sealing it for the scheme "+code.Scheme.String())
 		d.Steps[len(d.Steps)-1].Turn = true
@@ -60,6 +63,26 @@ func (d *decision) encode() {
 		d.add(Step{Action: Send, Server: source, Order: d.encodingOrder(wire.StepPlan, &code), Turn: true, Doing: "planning the shards of " + code.Scheme.String(),
 			Claims: d.shardClaims(&code), Begins: &Draft{code: code, source: source, revision: d.record.Revision}})
 	}
+}
+
+// heldBySnapshots says why a first encoding must not write to some servers, or returns "". Its shards would fill a disk that gets no space
+// back. A volume that has had a code goes on, because a vacuum has just written its copies. So does a volume that an operator has named.
+func (d *decision) heldBySnapshots(servers []state.ServerID) string {
+	if d.record.Code.Scheme.Data != 0 || d.record.Wish.Encodes() {
+		return ""
+	}
+	for _, name := range servers {
+		if s := d.Server(name); s.isHeld() {
+			return fmt.Sprintf("%s is nearly full, and removed files free no space there: delete its snapshots and reflink copies", s.Address)
+		}
+	}
+	return ""
+}
+
+// isHeld reports whether a server keeps its removed files, and has the space for only a few more volumes.
+func (s *Server) isHeld() bool {
+	const fewVolumes = 4
+	return s.Free.Unfreed.Bytes > 0 && s.Free.Spare < fewVolumes*s.Free.Volume
 }
 
 // harmlessGarbage returns how much garbage may go into the shards. To drop it, each copy would be read and written once more, which

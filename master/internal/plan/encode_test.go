@@ -68,3 +68,17 @@ func TestEncodingWaitsForReservedSpace(t *testing.T) {
 		t.Errorf("%s, %v", code.Scheme, err)
 	}
 }
+
+func TestEncodingDoesNotFillADiskWithSnapshots(t *testing.T) {
+	for server := range 3 { // two members, and a holder
+		for volumes, waits := range map[int64]bool{3: true, 5: false} {
+			f := factsOf("a1 a1 a1", "001", "auto")
+			free := space.Free{Spare: volumes << 20, Work: 6 << 20, Volume: 1 << 20}
+			free.Unfreed.Bytes = 1
+			f.Volume.Erasure, f.Servers[server].Free = &state.Erasure{Sealed: true}, free
+			if o := decideCode(f); (len(o.Steps) == 0) != waits || strings.Contains(o.Waits, "snapshots") != waits {
+				t.Errorf("server %d has space for %d volumes: %+v", server, volumes, o)
+			}
+		}
+	}
+}

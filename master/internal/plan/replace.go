@@ -23,6 +23,7 @@ func (c *coded) replace() (ending bool) {
 	allPlain := c.all(func(m *Member) bool { return m.Code == 0 })
 	var final, again string // why the code ends for good, or why the next code follows
 	better, outdone := c.betterScheme(c.code)
+	held := slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).isHeld() })
 	switch {
 	case !c.alike() || !primary.in(c.code):
 		final = "completing a compaction"
@@ -40,11 +41,11 @@ func (c *coded) replace() (ending bool) {
 		again = "compacting it, because its shards are too close together for its replication"
 	case c.spansDrain() && !slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).Paused }):
 		again = "compacting it for a narrower scheme, because a server is being drained"
-	case outdone:
+	case outdone && (!held || better.Parity > c.code.Scheme.Parity):
 		again = "compacting it for the scheme " + better.String()
 	case c.Memory.Vacuum, (c.relievesFullDisk() || c.IsVacuumDue(c.Volume.Primary, &primary.VolumeInfo)) && !c.isVacuumUseless():
 		again = "vacuuming it"
-	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare):
+	case primary.Code != 0 && primary.tailBytes() > max(minTailBytes, primary.ShardedBytes/tailShare) && !held:
 		again = "compacting it, because much was written since its encoding"
 	default:
 		return false

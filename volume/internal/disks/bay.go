@@ -300,7 +300,7 @@ func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 		Drives: entry.Drives, WithheldBytes: d.Usage.WithheldBytes}
 	if files := s.fs.Load(); d.Usage.TotalBytes > 0 {
 		out.FileSystem = files.Mount.Device
-		out.Unfreed.Bytes, out.Unfreed.Lasts = files.Unfreed(d.Usage)
+		out.Unfreed.Bytes, out.Unfreed.Lasts = files.Unfreed(d.Path, d.Usage, d.SpareBytes)
 	}
 	if s.othersCanRead.Load() && !entry.Forgotten {
 		out.ReadablePath, _ = filepath.Abs(s.path) // without a working directory there is no advice
