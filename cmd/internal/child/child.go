@@ -161,16 +161,17 @@ func (p *Process) Poke() {
 // The process itself may stay for as long as a disk blocks one of its threads.
 func (p *Process) Stop(patience time.Duration) {
 	p.stopping.Do(func() {
-		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-			_ = p.command.Process.Signal(signal) // it may have ended
-			select {
-			case <-p.done:
-				return
-			case <-time.After(patience):
-				patience = time.Second
-			}
+		_ = p.command.Process.Signal(syscall.SIGTERM) // it may have ended
+		if p.endsWithin(patience) {
+			return
 		}
-		p.release()
+		_ = p.link.CloseWrite() // the child hangs up and exits, unless it can't run
+		if p.endsWithin(hangUpTime) {
+			return
+		}
+		if _ = p.command.Process.Kill(); !p.endsWithin(time.Second - hangUpTime) {
+			p.release()
+		}
 	})
 }
 

@@ -42,6 +42,7 @@ func (p *Parent) receive() {
 	for {
 		n, controlBytes, _, _, err := p.link.ReadMsgUnix(make([]byte, 1), control)
 		if err != nil || n == 0 {
+			HangUp()
 			os.Exit(1)
 		}
 		if conn := connectionIn(control[:controlBytes]); conn != nil {

@@ -31,6 +31,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 	if err != nil || !valid || me.Ordinal >= len(paths) && (me.Seat == nil || me.Ordinal >= len(paths)+len(fast)) {
 		return errors.Join(err, errors.New("the configuration has changed since the start: restart weed server"))
 	}
+	defer child.HangUp()
 	p, err := f.planDisks(cmd, paths, fast)
 	if err != nil {
 		return err
