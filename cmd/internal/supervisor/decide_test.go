@@ -191,7 +191,7 @@ func TestDecideWithoutAFailure(t *testing.T) {
 		"a drain gets the SSD first":      {withSSD(lone()).with(drained), step{do: move, seat: 1}},
 		"a drain, while a seat lags":      {lone().with(drained), step{}},
 		"a drain, and the spare is small": {lone().with(synced).with(drained).with(func(v *view) { v.hasAmpleSpare = false }), step{}},
-		"a failure comes before a drain":  {lone().with(synced).with(drained).lose(2), step{do: move, seat: 2}},
+		"a failure comes before a drain":  {lone().with(synced).with(drained).lose(0), step{do: move}},
 
 		"five seats are wanted":               {lone().with(func(v *view) { v.wanted = 5 }), step{do: grow}},
 		"five seats, and no disk is free":     {lone().with(func(v *view) { v.wanted, v.hasSpare = 5, false }), step{}},

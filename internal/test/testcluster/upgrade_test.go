@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -286,4 +287,29 @@ func (c *machines) restoreAlone(backup string) (*machines, *machine) {
 	twin.secret = c.secret
 	twin.alone(m, "-secretFile="+c.secret, "-s3.config="+c.identities)
 	return twin, m
+}
+
+// TestMastersShareTheirFilesWithLastRelease gives a leader of each release an empty master of the other release.
+func TestMastersShareTheirFilesWithLastRelease(t *testing.T) {
+	t.Parallel()
+	r := startRolling(t, released(t, releases.Last))
+	joinEmpty := func(m *machine, program []string) {
+		m.Term()
+		if err := os.Rename(filepath.Join(m.dir, "master"), filepath.Join(t.TempDir(), "lost")); err != nil {
+			t.Fatal(err)
+		}
+		m.at.Wrap = program
+		r.c.join(m)
+		testcluster.WaitFor(t, "the master has the stores and the lengths", func() error {
+			if err := r.c.health("-synced", m.at.Addr); err != nil {
+				return err
+			}
+			_, storesErr := os.Stat(filepath.Join(m.dir, "master", "stores.json"))
+			_, extentsErr := os.Stat(filepath.Join(m.dir, "master", "extents"))
+			return errors.Join(storesErr, extentsErr)
+		})
+	}
+	joinEmpty(r.c.all[0], nil)
+	r.restart(r.c.all[1], nil)
+	joinEmpty(r.c.all[2], r.old)
 }
