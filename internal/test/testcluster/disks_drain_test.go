@@ -62,9 +62,11 @@ func TestDisksHaveNoPlaceForADrainedSeat(t *testing.T) {
 	c.awaitWhole(m.seats()...)
 	c.must(c.weed(m, "disk drain "+m.disk(4), 0, "can be unmounted"))
 
+	c.awaitShell(m, "volume.grow -count=8")
+
 	// The only disk without a seat may be wiped at any moment.
 	c.must(c.weed(m, "disk drain -dryRun "+m.disk(1), 1, "no other disk can take"))
-	c.must(c.weed(m, "disk drain "+m.disk(1), 1, "Its blobs have moved", "no other disk can take"))
+	c.must(c.weed(m, "disk drain "+m.disk(1), 1, "The blobs are being moved, but no other disk", "Its blobs have moved", "no other disk can take"))
 	c.awaitShell(m, "disk.list", m.disk(1)+" 0 0", "draining, still needed for a master")
 	if out, _ := c.shell(m, "disk.forget "+m.disk(1)); strings.Contains(out, "nothing is lost") {
 		t.Error(out)

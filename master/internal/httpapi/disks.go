@@ -120,13 +120,15 @@ func (h internalRoutes) serveDiskOrders(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "name the volume servers of the machine")
 		return
 	}
+	marks := session(h).drainMarks(asked.Servers)
 	for i, seat := range asked.Seats {
+		seat.Drained = seat.Drained && (marks == nil || marks[i]) // after this response, the machine may use the disk again
 		if isShortLine(asked.Servers[i]) && isShortLine(string(seat.State)) {
 			h.Registry.Seats.Note(asked.Servers[i], seat, h.Term.Now())
 		}
 	}
 	order := h.Registry.StateDisks.Next(asked.Servers)
-	order.Draining = session(h).drainMarks(asked.Servers)
+	order.Draining = marks
 	httpx.JSON(ctx, fasthttp.StatusOK, order)
 }
 
