@@ -79,7 +79,9 @@ func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error 
 	case f.verify:
 		return backup.Verify(cmd.Context(), r, opts.Pace, func(e repo.Entry, err error) {
 			verdict := "can be restored"
-			if steps.End(); err != nil {
+			if steps.End(); backup.IsLoss(err) {
+				verdict = "is incomplete: " + err.Error()
+			} else if err != nil {
 				verdict = "can't be restored: " + err.Error()
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), e.Time.Format(repo.TimeLayout), verdict)
@@ -167,6 +169,9 @@ func listPoints(cmd *cobra.Command, r *repo.Repo) error {
 				cmp.Or(strings.Join(p.Secrets, ","), "none"))
 			if len(p.Skipped) > 0 {
 				fmt.Fprint(table, "  without the store ", strings.Join(p.Skipped, ","))
+			}
+			if p.HasLoss() {
+				fmt.Fprint(table, "  incomplete")
 			}
 			fmt.Fprintln(table)
 		}

@@ -24,6 +24,7 @@ type restoreFlags struct {
 	masters clusterFlags
 	at, dir string
 	part    backup.Part
+	abandon bool
 }
 
 func newRestore() *cobra.Command {
@@ -49,6 +50,7 @@ func newRestore() *cobra.Command {
 	flags.StringVar(&f.part.Path, "path", "", "Restore only the file or directory at this `path` of the filer.")
 	flags.StringVar(&f.part.As, "as", "", "Restore the bucket or the path under this `name`. A new bucket is private then.")
 	flags.BoolVar(&f.part.Overwrite, "overwrite", false, "Replace the files and objects that differ from the backup.")
+	flags.BoolVar(&f.abandon, "abandon", false, "Give up an unfinished restore into the cluster of -master. The cluster serves clients again, with what was restored so far.")
 	return command
 }
 
@@ -97,7 +99,25 @@ func (f *restoreFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
+func (f *restoreFlags) runAbandon(cmd *cobra.Command) error {
+	err := refuseFlags(cmd.Flags(), "does not go with -abandon, which gives up a restore with -master", "dir", "bucket", "object", "path", "as", "overwrite")
+	if err == nil {
+		err = f.masters.login.useSecretAtDefault(cmd)
+	}
+	if err == nil {
+		err = withCluster(&f.masters, func(c *backup.Cluster) error { return c.AbandonRestore(cmd.Context()) })
+	}
+	if err == nil {
+		fmt.Fprint(cmd.OutOrStdout(), "The restore is abandoned, and the store serves clients again. It lacks all that was not restored yet.\n"+
+			"In weed shell, fs.verify -fix frees the chunks without a name, and s3.resume resumes events and lifecycle rules.\n")
+	}
+	return err
+}
+
 func (f *restoreFlags) run(cmd *cobra.Command) error {
+	if f.abandon {
+		return f.runAbandon(cmd)
+	}
 	at, err := parseAt(f.at)
 	if err = cmp.Or(f.check(cmd.Flags()), err); err != nil {
 		return err
@@ -135,7 +155,7 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 			return err
 		})
 	default:
-		if err = withCluster(&f.masters, func(c *backup.Cluster) error { return s.RestoreCluster(cmd.Context(), c) }); err == nil {
+		if err = withCluster(&f.masters, func(c *backup.Cluster) error { return s.RestoreCluster(cmd.Context(), c) }); err == nil || backup.IsLoss(err) {
 			text = describeRestore(s.Point)
 		}
 	}
@@ -149,7 +169,7 @@ func (f *restoreFlags) intoDir(cmd *cobra.Command, s *backup.Source) (string, er
 	if err == nil {
 		err = s.RestoreDir(cmd.Context(), f.dir, given)
 	}
-	if err != nil {
+	if err != nil && !backup.IsLoss(err) {
 		return "", err
 	}
 	start := "weed server -dir=" + cli.ForShell(f.dir)
@@ -167,7 +187,7 @@ func (f *restoreFlags) intoDir(cmd *cobra.Command, s *backup.Source) (string, er
 	for i := 1; i < len(s.Point.Stores); i++ {
 		text += "The point has another metadata store. Start it with: weed filer -dir=" + cli.ForShell(s.StoreDir(f.dir, i)) + "\n"
 	}
-	return text, nil
+	return text, err
 }
 
 func describeRestore(p *repo.Point) string {
@@ -177,9 +197,6 @@ func describeRestore(p *repo.Point) string {
 	}
 	if len(p.Stores) > 0 {
 		text += "Events and lifecycle rules are paused. s3.resume in weed shell resumes them.\n"
-	}
-	if p.LostStripes > 0 {
-		text += "Warning: some large objects could not be read when the point was saved. weed check names them, and an earlier point may have them.\n"
 	}
 	if len(p.Skipped) > 0 {
 		text += fmt.Sprintf("Warning: the point lacks the files and objects of the store %s.\n", strings.Join(p.Skipped, ", "))

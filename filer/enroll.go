@@ -211,8 +211,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	if r.can.Degradable != nil {
 		r.noteDegraded(r.can.Degradable.Degraded())
 	}
+	r.lookAtRestore(ctx)
 	stripes := r.lookAtStripes(ctx)
-	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty
+	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty && !r.report.Restoring
 	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil { // otherwise the last count stays
 		r.report.LostFiles, r.report.Stripes = lost, stripes
 	}
@@ -225,6 +226,16 @@ func (r *storeReporter) look(ctx context.Context) error {
 		r.report.Copies = 1
 	}
 	return nil
+}
+
+// lookAtRestore asks the store as a client would. After any other failure the last result stays.
+func (r *storeReporter) lookAtRestore(ctx context.Context) {
+	if r.can.Raw == nil {
+		return
+	}
+	if _, err := r.store.List(ctx, "/", store.ListOptions{Limit: 1}); err == nil || errors.Is(err, fence.ErrRestoring) {
+		r.report.Restoring = err != nil
+	}
 }
 
 // lookAtStripes returns nil for a store that surely has no stripes. After a failure it claims nothing, so a warning stays.

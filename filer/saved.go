@@ -2,7 +2,9 @@ package filer
 
 import (
 	"context"
+	"time"
 
+	"weed/filer/codec"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 )
@@ -31,3 +33,15 @@ func EachSaved(ctx context.Context, s store.Store, path store.Path, visit func(s
 	}
 	return tree.WalkRecords(ctx, s.List, path, decode)
 }
+
+// SavedChunks returns the chunks that the value of a file needs at a time. It returns nil if the file has expired, or can't be read.
+func SavedChunks(value []byte, now time.Time) []codec.Chunk {
+	e, err := tree.Decode(value)
+	if err != nil || e.Expired(now) {
+		return nil
+	}
+	return e.Chunks
+}
+
+// IsAside reports whether a path is below /lost+found. Checks do not report the missing chunks of such a file.
+func IsAside(path store.Path) bool { return tree.IsAside(path) }

@@ -3,6 +3,7 @@ package master
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"time"
@@ -20,9 +21,20 @@ import (
 	"weed/raftstore"
 )
 
+// CheckRestore returns why no cluster can take over the records of a backup, or nil.
+func CheckRestore(old *wire.Records) error {
+	if err := recovery.CheckSequences(old); err != nil {
+		return fmt.Errorf("%w. Choose another point with -at, or restore with -bucket or -path, which gives the data new ids", err)
+	}
+	return nil
+}
+
 // Restore founds a cluster of one master in an empty -mdir, with the records of a backup and a new id. That master learns of
 // the volumes from their servers.
 func Restore(ctx context.Context, mdir string, old *wire.Records, keys []wire.S3Key) (err error) {
+	if err := CheckRestore(old); err != nil {
+		return err
+	}
 	n := node.New(node.Config{MetaDir: mdir}, slog.New(slog.DiscardHandler), async.RealTime{})
 	// The only voter may start at any other address.
 	raft, err := raftstore.Open(raftstore.Config{Dir: raftDir(mdir), ID: "localhost:9333", Listener: &noPeers{make(chan struct{})}, Logger: n.Log}, n.Machine)

@@ -37,6 +37,8 @@ type StoreReport struct {
 	Unsound []string `json:"unsound,omitempty"`
 	// LostFiles counts the files and objects whose chunks the last check has not found.
 	LostFiles uint64 `json:"lostFiles,omitempty"`
+	// Restoring says that the store refuses clients, because a restore into it is not finished.
+	Restoring bool `json:"restoring,omitempty"`
 	// SiteTrouble is the first problem that site.status reports; "" if there is none.
 	SiteTrouble string `json:"siteTrouble,omitempty"`
 	// Applies asks whether the server may start: the store was empty when the server opened it, and no master has accepted it since.
@@ -170,6 +172,7 @@ const (
 	StoreSiteTrouble = "site"       // a link with another site has a problem
 	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
 	StoreUnverified  = "unverified" // columns have skipped keys, and a store has not been verified since
+	StoreRestoring   = "restoring"  // a restore into a store is not finished
 	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more
 
 	// The masters refuse Server, which belongs to another store. Subject is the id of that store, and Store the id of the masters' store.

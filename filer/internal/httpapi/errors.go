@@ -151,6 +151,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: syscall.EDQUOT, Status: http.StatusInsufficientStorage, Text: diskFull},
 	{Kind: store.ErrFull, Status: http.StatusInsufficientStorage,
 		Text: "the filer's store is full: delete something, or give Redis more memory (maxmemory) or PostgreSQL more disk"},
+	{Kind: fence.ErrRestoring, Status: http.StatusServiceUnavailable, Text: fence.ErrRestoring.Error(), RetryAfterSeconds: 2},
 	{Kind: fence.ErrFenced, Status: http.StatusServiceUnavailable, Text: fence.Advice, RetryAfterSeconds: 2},
 	{Kind: store.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the filer's store does not respond: try again", RetryAfterSeconds: 2},
 	{Kind: store.ErrClosed, Status: http.StatusServiceUnavailable, Text: "the filer is shutting down: try again", RetryAfterSeconds: 2},

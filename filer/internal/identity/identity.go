@@ -11,6 +11,7 @@ import (
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
 	"weed/internal/cluster/clusterid"
+	"weed/internal/meta/fence"
 	"weed/internal/meta/kv/raw"
 )
 
@@ -73,6 +74,9 @@ func (i *Identity) Look(ctx context.Context) (Status, error) {
 func hasNames(ctx context.Context, s store.Store) (bool, error) {
 	first := store.ListOptions{Limit: 1}
 	records, err := s.List(ctx, "/", first)
+	if errors.Is(err, fence.ErrRestoring) { // it has the id of a store with names
+		return true, nil
+	}
 	if err != nil || len(records) > 0 {
 		return len(records) > 0, err
 	}

@@ -12,6 +12,7 @@ const (
 	VolumesOlder        Kind = "volumes_older"
 	VolumesLostEnd      Kind = "volumes_lost_end"
 	WritesUnknown       Kind = "writes_unknown"
+	RestoreUnfinished   Kind = "restore_unfinished"
 	FilesLost           Kind = "files_lost"
 	MetadataMissing     Kind = "metadata_missing"
 	DiskDamaged         Kind = "disk_damaged"

@@ -149,6 +149,7 @@ var storeKinds = map[string]Kind{
 	wire.StoreSiteTrouble: MirrorTrouble,
 	wire.StoreOneCopy:     MetadataOneCopy,
 	wire.StoreUnverified:  StripesUnverified,
+	wire.StoreRestoring:   RestoreUnfinished,
 	wire.StoreLostFiles:   FilesLost,
 
 	wire.StoreStrangeVolumes:  StrangeVolumes,

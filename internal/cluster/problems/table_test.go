@@ -76,6 +76,7 @@ var faults = map[Kind]func(*store){
 	VolumesOlder:      withTrouble(wire.TroubleOlder, 0, 1),
 	WritesUnknown:     withTrouble(wire.TroubleUnknownWrites, 0, 1),
 	VolumesLostEnd:    withTrouble(wire.TroubleLostEnd, wire.ReadOnlyLostEnd, 1),
+	RestoreUnfinished: withWarning(wire.StoreRestoring, ""),
 	FilesLost:         withWarning(wire.StoreLostFiles, "2 files and objects"),
 	MetadataMissing:   withWarning(wire.StoreMissing, "7f (/data/filer)"),
 	DiskDamaged:       withDisk(wire.Disk{Damaged: 1}),

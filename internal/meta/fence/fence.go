@@ -16,6 +16,9 @@ import (
 // ErrFenced says that a store refuses a call because of a migration. Such an error is store.ErrUnavailable, too.
 var ErrFenced = errors.New("the metadata store is fenced")
 
+// ErrRestoring says that a store refuses clients until a restore has ended. It comes with store.ErrUnavailable.
+var ErrRestoring = errors.New("a restore from a backup is not finished: try again later (weed status says more)")
+
 // ErrChanged is the error of a SetFence that finds another fence than expected.
 var ErrChanged = fmt.Errorf("another weed filer.migrate works on this store: its fence %w", store.ErrConflict)
 

@@ -27,7 +27,7 @@ var (
 var kinds = []error{ErrNotLeader, store.ErrUnavailable, store.ErrNotFound, store.ErrNoParent, store.ErrNotDirectory, store.ErrIsDirectory,
 	store.ErrNotEmpty, store.ErrConflict, store.ErrIntoItself, store.ErrClaimLost, store.ErrFull, store.ErrDamaged, store.ErrNoBucket,
 	store.ErrBucketNotEmpty, store.ErrInBucket, store.ErrInTree, store.ErrNotCounted, store.ErrQuota, store.ErrNotExtended, store.ErrQueueFull,
-	fence.ErrFenced, store.ErrDiskFull, store.ErrDiskFailed}
+	fence.ErrFenced, store.ErrDiskFull, store.ErrDiskFailed, fence.ErrRestoring}
 
 // remoteError is an error of the other end. The zero value stands for none.
 type remoteError struct {

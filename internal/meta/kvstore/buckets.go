@@ -17,7 +17,7 @@ type buckets struct {
 }
 
 // Buckets implements store.Store.
-func (s *Store) Buckets() (store.Buckets, error) { return buckets{s.engine, &s.opts}, nil }
+func (s *Store) Buckets() (store.Buckets, error) { return buckets{s.names, &s.opts}, nil }
 
 // Ping is Store.Ping for the S3 gateway.
 func (s buckets) Ping(ctx context.Context) error { return ping(ctx, s.engine) }

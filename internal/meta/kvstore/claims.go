@@ -103,7 +103,7 @@ func (s *Store) AddClaim(ctx context.Context, claim store.Claim) error {
 	for i := claim.Count; i < 8*len(used); i++ {
 		used.set(i) // there is no such fid
 	}
-	return change(ctx, s.engine, kv.Cost{Bytes: 4*rowBytes + len(used), Grows: true}, func(t txn) error {
+	return change(ctx, s.names, kv.Cost{Bytes: 4*rowBytes + len(used), Grows: true}, func(t txn) error {
 		if t.Get(kv.Claims, claim.ID) != nil {
 			return errors.New("a reservation with this ID exists already")
 		}

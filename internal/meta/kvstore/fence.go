@@ -98,7 +98,7 @@ const firstSetting = "\x01"
 func (s *Store) Ledger(ctx context.Context) (fence.Ledger, error) {
 	l, err := view(ctx, s.engine, func(r reader) (fence.Ledger, error) {
 		l := fence.Ledger{Settings: map[string][]byte{}}
-		if r.Get(kv.Settings, loadingKey) != nil {
+		if r.isLoading() {
 			return l, errors.New("a restore into this store is not finished: run weed restore again")
 		}
 		for name, row := range r.Scan(kv.Settings, firstSetting, "") {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"weed/filer/store"
+	"weed/internal/meta/fence"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/raw"
 )
@@ -24,6 +25,9 @@ func (s *Store) changeLease(ctx context.Context, r raw.Request) error {
 	}
 	// A new lease is a barrier, because it holds a pending deletion by its id. A change that commits later must not have a lower one.
 	return change(ctx, s.engine, kv.Cost{Bytes: rowBytes, Barrier: r.Op == raw.TakeLease}, func(t txn) error {
+		if r.Op == raw.TakeLease && t.isLoading() { // a point of half a store would pass for complete
+			return fmt.Errorf("%w: %w", store.ErrConflict, fence.ErrRestoring)
+		}
 		key := holdPrefix + r.Name
 		first := kv.Counter(t.Get(kv.Settings, key), 0)
 		switch {

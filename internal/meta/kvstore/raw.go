@@ -12,11 +12,7 @@ import (
 	"weed/internal/meta/kv/raw"
 )
 
-const (
-	rawBytes = 1 << 20 // of one response, unless its last row or commit is longer
-	// loadingKey is the setting that names an unfinished restore.
-	loadingKey = "\x00loading"
-)
+const rawBytes = 1 << 20 // of one response, unless its last row or commit is longer
 
 var _ raw.Store = (*Store)(nil)
 

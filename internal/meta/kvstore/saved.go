@@ -20,3 +20,11 @@ func SettingIn(w kv.Write, name string) (value string, holds bool) {
 	}
 	return string(w.Value[min(8, len(w.Value)):]), true
 }
+
+// FileValue returns the value of the file that a raw row holds, or nil.
+func FileValue(w kv.Write) []byte {
+	if w.Table != kv.Tree || len(w.Value) < headLen || w.Value[8] != kindFile {
+		return nil
+	}
+	return w.Value[headLen:]
+}

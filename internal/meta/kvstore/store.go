@@ -19,6 +19,7 @@ const maxKeyBytes = 1024 // of the name of a claim, a setting or a bucket
 // Store is a store.Store on an engine.
 type Store struct {
 	engine kv.Engine
+	names  kv.Engine // engine, for the requests of clients
 	opts   store.Options
 }
 
@@ -26,7 +27,7 @@ var _ store.Store = (*Store)(nil)
 
 // New returns a store that owns the engine. With opts.Size it counts the objects of new buckets; see also CountBuckets.
 func New(engine kv.Engine, opts store.Options) *Store {
-	return &Store{engine: fenced{engine}, opts: opts}
+	return &Store{engine: fenced{engine}, names: loaded{fenced{engine}}, opts: opts}
 }
 
 // view returns what read finds in a snapshot.
@@ -139,6 +140,9 @@ func (s *Store) SetSetting(ctx context.Context, name string, was store.Version, 
 func (s *Store) Ping(ctx context.Context) error { return ping(ctx, s.engine) }
 
 func ping(ctx context.Context, e kv.Engine) error {
+	if names, ok := e.(loaded); ok { // a server stays ready, or a restore might not reach it
+		e = names.Engine
+	}
 	inner, _ := e.(fenced)
 	if local, ok := inner.Engine.(interface{ Stalled() error }); ok {
 		if err := local.Stalled(); err != nil {

@@ -109,7 +109,7 @@ func (r reader) target(path store.Path, was store.Version) (key string, n node, 
 
 // Find implements store.Store.
 func (s *Store) Find(ctx context.Context, path store.Path) (store.Record, error) {
-	return view(ctx, s.engine, func(r reader) (store.Record, error) {
+	return view(ctx, s.names, func(r reader) (store.Record, error) {
 		r.prefetch(func(guess reader) { _, _, _ = guess.resolve(path) })
 		key, n, err := r.find(path)
 		if err != nil {
@@ -121,7 +121,7 @@ func (s *Store) Find(ctx context.Context, path store.Path) (store.Record, error)
 
 // List implements store.Store.
 func (s *Store) List(ctx context.Context, path store.Path, opts store.ListOptions) ([]store.Record, error) {
-	return view(ctx, s.engine, func(r reader) (_ []store.Record, err error) {
+	return view(ctx, s.names, func(r reader) (_ []store.Record, err error) {
 		dir := node{dir: true, id: rootID}
 		if path != "/" {
 			if _, dir, err = r.find(path); err != nil {
@@ -139,7 +139,7 @@ func (s *Store) List(ctx context.Context, path store.Path, opts store.ListOption
 func (s *Store) Put(ctx context.Context, path store.Path, was store.Version, record store.Record, effects store.Effects) (store.Version, error) {
 	record.Value, effects = bytes.Clone(record.Value), own(effects)
 	cost := kv.Cost{Bytes: len(record.Value) + len(path) + dropBytes*len(effects.Drops), Grows: true, Plan: planPaths(effects, path)}
-	return update(ctx, s.engine, cost, func(t txn) (store.Version, error) {
+	return update(ctx, s.names, cost, func(t txn) (store.Version, error) {
 		key, old, err := t.target(path, was)
 		if err != nil {
 			return 0, err
@@ -159,7 +159,7 @@ func (s *Store) Put(ctx context.Context, path store.Path, was store.Version, rec
 // Remove implements store.Store.
 func (s *Store) Remove(ctx context.Context, path store.Path, was store.Version, effects store.Effects) error {
 	effects = own(effects)
-	return change(ctx, s.engine, kv.Cost{Bytes: dropBytes * (1 + len(effects.Drops)), Plan: planPaths(effects, path)}, func(t txn) error {
+	return change(ctx, s.names, kv.Cost{Bytes: dropBytes * (1 + len(effects.Drops)), Plan: planPaths(effects, path)}, func(t txn) error {
 		key, n, err := t.find(path)
 		switch {
 		case err != nil:
@@ -178,7 +178,7 @@ func (s *Store) Remove(ctx context.Context, path store.Path, was store.Version, 
 
 // RemoveTree implements store.Store.
 func (s *Store) RemoveTree(ctx context.Context, path store.Path, was store.Version) error {
-	return change(ctx, s.engine, kv.Cost{Bytes: rowBytes}, func(t txn) error {
+	return change(ctx, s.names, kv.Cost{Bytes: rowBytes}, func(t txn) error {
 		key, n, err := t.find(path)
 		switch {
 		case err != nil:
@@ -199,7 +199,7 @@ func (s *Store) Rename(ctx context.Context, from store.Path, was store.Version, 
 	effects store.Effects) (store.Version, error) {
 	value, effects = bytes.Clone(value), own(effects)
 	cost := kv.Cost{Bytes: len(value) + len(to) + rowBytes + dropBytes*len(effects.Drops), Grows: true, Plan: planPaths(effects, from, to)}
-	return update(ctx, s.engine, cost, func(t txn) (store.Version, error) {
+	return update(ctx, s.names, cost, func(t txn) (store.Version, error) {
 		oldKey, n, err := t.find(from)
 		switch {
 		case err != nil:

@@ -23,7 +23,6 @@ import (
 	"weed/internal/ops/remote"
 	"weed/internal/security/secret"
 	"weed/internal/task/pace"
-	"weed/internal/text/amount"
 	"weed/internal/wire"
 )
 
@@ -64,13 +63,15 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	}
 	var status wire.BackupStatus
 	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New(), sets: &clusterSets{client: c.Client}}
-	defer j.named.spool.Close()
+	defer j.named.scratch.close()
 	j.clock.Follow(records.Clock, time.Now())
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
-		result.Point, status.Time = &j.run.Draft, j.run.Draft.Time.Unix()
-		loss := cmp.Or(j.unknownWrites, damageOf(result.Point), j.lostFiles)
+		result.Point = &j.run.Draft
+		loss := lossOf(result.Point)
 		if loss != nil { // the older points may be the last place with what the cluster has lost
 			opts.Keep = nil
+		} else {
+			status.Time = result.Point.Time.Unix()
 		}
 		result.Thinned, err = to.Thin(ctx, opts.Keep, j.clock.Cutoff(time.Now()))
 		if len(opts.Keep) == 0 && errors.Is(err, target.ErrRefused) { // a key that only adds leaves some drafts, and that is all
@@ -90,16 +91,12 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	return result, err
 }
 
-func damageOf(p *repo.Point) error {
-	if p.LostStripes > 0 {
-		return fmt.Errorf("the point is saved, but it lacks data of large objects, because %s can't be read. No older point was removed: "+
-			"weed check -deep names the objects", amount.Of(p.LostStripes, "stripe"))
+// lossOf returns the error of the run that has saved a point with a loss, or nil.
+func lossOf(p *repo.Point) error {
+	if !p.HasLoss() {
+		return nil
 	}
-	if i := slices.IndexFunc(p.Volumes, func(v repo.Volume) bool { return v.Damage != 0 }); i >= 0 {
-		return fmt.Errorf("the point is saved, but volume %d is damaged on all its servers, and so in the backup. No older point was removed: "+
-			"weed shell -c 'volume.check -scrub %[1]d' says more", p.Volumes[i].ID)
-	}
-	return nil
+	return fmt.Errorf("the point is saved, but %s. No older point was removed", cmp.Or(p.Loss, "it is incomplete"))
 }
 
 func (j *job) addPoint(ctx context.Context, cluster string) (err error) {
@@ -130,20 +127,24 @@ type job struct {
 	clock   *trustedtime.Clock
 	stores  []*remote.Store
 	sets    setSource
-	named   namedStripes
+	named   namedChunks
 	damage  error // of an earlier point
 
-	unknownWrites error // of a volume
-	lostFiles     error
+	unknownWrites string // of a volume
+	knowsOfLoss   bool   // the last check has found files or objects without their data
+	lacksStripes  bool   // of a set that was copied
 }
 
-// noteRow sees each row that the point has. Once a loss was given up, or its set has dissolved, only the metadata knows of it.
+// noteRow sees each row that the point has.
 func (j *job) noteRow(row kv.Write) error {
 	if count, holds := kvstore.SettingIn(row, raw.SettingLost); holds && count != "" && count != "0" {
-		j.lostFiles = errors.New("the point is saved, but the last check has found files or objects whose data is lost. No older point was removed: " +
-			"restore or delete what weed check names, and check again")
+		j.knowsOfLoss = true
 	}
 	return j.named.note(row)
+}
+
+func (j *job) noteDamage(damage error) {
+	j.damage = fmt.Errorf("the point is saved, with a new copy of what was damaged. But earlier points can't be restored (%w): check the target, and run weed backup -verify", damage)
 }
 
 func (j *job) do(ctx context.Context) error {
@@ -153,7 +154,7 @@ func (j *job) do(ctx context.Context) error {
 		return err
 	}
 	if damage != nil {
-		j.damage = fmt.Errorf("the point is saved, with a new copy of what was damaged. But earlier points can't be restored (%w): check the target, and run weed backup -verify", damage)
+		j.noteDamage(damage)
 	}
 	// Most blobs are copied before the lease, so that deletions wait only for a short time.
 	if len(j.stores) > 0 {
@@ -167,6 +168,9 @@ func (j *job) do(ctx context.Context) error {
 	}
 	defer lease.end(ctx)
 	if err = j.copyMoment(ctx); err == nil {
+		err = j.auditDraft(ctx)
+	}
+	if err == nil {
 		err = lease.confirm(ctx)
 	}
 	if err != nil {
@@ -182,6 +186,7 @@ func (j *job) copyMoment(ctx context.Context) error {
 		return !slices.ContainsFunc(j.stores, func(s *remote.Store) bool { return s.ID == n.ID })
 	})
 	p.Time, p.Skipped = j.clock.Stamp(time.Now()), j.SkipStores
+	j.named.now = j.clock.Cutoff(time.Now())
 	for _, s := range j.stores {
 		if err := j.copyNames(ctx, s); err != nil {
 			return err

@@ -88,7 +88,7 @@ func TestAnUnreadablePoint(t *testing.T) {
 	}
 	points, err := r.Points(ctx)
 	check(t, err)
-	if last := (&Schedule{Repo: r, Every: 24 * time.Hour}).lastGood(ctx, points); !last.Equal(good) {
+	if last, _ := (&Schedule{Repo: r, Every: 24 * time.Hour}).lastRun(ctx, points); !last.Equal(good) {
 		t.Errorf("the schedule counts from %v, want %v", last, good)
 	}
 }

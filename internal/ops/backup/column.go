@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/erasure/stripe"
 	"weed/internal/ops/backup/repo"
+	"weed/internal/task/pace"
 	"weed/storage/record"
 )
 
@@ -32,6 +34,27 @@ func (j *job) openColumn(ctx context.Context, v *repo.Volume) (*savedColumn, err
 	return &savedColumn{run: j.run, volume: v, segments: segments}, err
 }
 
+// readCookies completes an index of release 0.7.0. The drafts keep the progress. A damaged segment loses its fragments, so they are saved again.
+func (j *job) readCookies(ctx context.Context, c *savedColumn, m *pace.Meter) error {
+	for i := range c.segments {
+		s := &c.segments[i]
+		if s.HasCookies() {
+			continue
+		}
+		bytes, err := j.repo.ReadCookies(ctx, s)
+		if c.changed = true; errors.Is(err, repo.ErrDamaged) {
+			j.noteDamage(err)
+			s.Fragments = nil
+		} else if err != nil {
+			return err
+		}
+		if err := cmp.Or(m.Add(ctx, bytes), j.saveIfDue(ctx, func() error { return c.update(ctx) })); err != nil {
+			return err
+		}
+	}
+	return c.update(ctx)
+}
+
 func (c *savedColumn) add(ctx context.Context, key blob.Key, f *stripe.Fragment, now time.Time) error {
 	var r record.Encoded
 	n := record.Needle{Key: key, Cookie: f.Cookie, Pairs: f.Pairs, Data: f.Data, Checksum: record.Checksum(f.Data), LastModified: now.Unix()}
@@ -44,7 +67,7 @@ func (c *savedColumn) add(ctx context.Context, key blob.Key, f *stripe.Fragment,
 		}
 	}
 	r.Stamp(uint64(now.UnixNano())&^record.BatchMask | record.BatchNumber(0))
-	c.pending = append(c.pending, repo.Fragment{Key: uint64(key), Offset: uint32(len(c.records)), Bytes: uint32(r.Length)})
+	c.pending = append(c.pending, repo.Fragment{Key: uint64(key), Cookie: new(uint32(f.Cookie)), Offset: uint32(len(c.records)), Bytes: uint32(r.Length)})
 	c.records = r.AppendTo(c.records)
 	return nil
 }
@@ -59,12 +82,12 @@ func (c *savedColumn) flush(ctx context.Context) error {
 	return err
 }
 
-// keep takes all other keys out of the segments. Their records stay in the files, which earlier points share.
-func (c *savedColumn) keep(stays func(blob.Key) bool) {
+// keep takes all other fragments out of the segments. Their records stay in the files, which earlier points share.
+func (c *savedColumn) keep(stays func(repo.Fragment) bool) {
 	for i := range c.segments {
 		s, before := &c.segments[i], len(c.segments[i].Fragments)
-		s.Fragments = slices.DeleteFunc(s.Fragments, func(f repo.Fragment) bool { return !stays(blob.Key(f.Key)) })
-		c.changed = c.changed || len(s.Fragments) < before
+		s.Fragments = slices.DeleteFunc(s.Fragments, func(f repo.Fragment) bool { return !stays(f) })
+		c.changed = c.changed || len(s.Fragments) < before || before == 0
 	}
 	c.segments = slices.DeleteFunc(c.segments, func(s repo.Segment) bool { return len(s.Fragments) == 0 })
 }

@@ -99,8 +99,26 @@ func TestBackupKnowsOfLostFiles(t *testing.T) {
 	for count, isLoss := range map[string]bool{"0": false, "12": true} {
 		var j job
 		check(t, j.noteRow(kv.Write{Table: kv.Settings, Key: raw.SettingLost, Value: []byte("revision" + count)}))
-		if (j.lostFiles != nil) != isLoss {
-			t.Errorf("with %s lost files: %v", count, j.lostFiles)
+		if j.knowsOfLoss != isLoss {
+			t.Errorf("with %s lost files: %v", count, j.knowsOfLoss)
 		}
+	}
+}
+
+// After a return to a snapshot, a log has other records at the same offsets. A draft may have been saved without its tail.
+func TestALogOfTheSameLengthIsNoProof(t *testing.T) {
+	ctx, to := t.Context(), &repo.Repo{Target: target.Dir(t.TempDir())}
+	run, err := to.Begin(ctx, "000102030405060708090a0b0c0d0e0f", false)
+	check(t, err)
+	other, err := run.Put(ctx, putRecord(1, 1000))
+	check(t, err)
+	log, err := run.Chain(ctx, []repo.Segment{other})
+	check(t, err)
+	run.Draft.Volumes = []repo.Volume{{ID: 1, Generation: "0", Head: logOf(1)[:record.SuperblockSize], Log: log}}
+	check(t, run.Save(ctx))
+	result, err := clusterOfDisks(t, func(*http.Request, int) {}).Backup(ctx, to, Options{})
+	check(t, err)
+	if segments, err := to.Segments(ctx, result.Point.Volumes[0].Log); err != nil || segments[0].Ref == other.Ref {
+		t.Errorf("the point has the records from before the return: %v", err)
 	}
 }

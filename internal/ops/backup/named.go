@@ -1,75 +1,105 @@
 package backup
 
 import (
-	"encoding/binary"
+	"slices"
+	"time"
 
+	"weed/filer"
+	"weed/filer/codec"
 	"weed/filer/objects"
 	"weed/internal/blob"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kvstore"
-	"weed/internal/ops/backup/repo"
 )
 
-// namedStripes collects the stripes that the saved rows name, in bounded memory. Only rows know which stripes a point must have.
-// It may also have stripes that were deleted during the scan. The lease keeps their fragments.
-type namedStripes struct {
-	spool  repo.Spool // each key is the first volume, the key and the k of a stripe
-	sorted *repo.Merge
-	more   bool
+// expirySkew is how far a volume server's clock may be ahead. Chunks may expire that much earlier than their file.
+const expirySkew = time.Minute
+
+// namedChunks collects the chunks that rows name, by volume and in bounded memory. Only rows know what a point must have.
+// It may also have the chunks of rows that were deleted during the scan, or that wait for their sweep.
+type namedChunks struct {
+	now time.Time // by which files expire
+
+	reader  objects.ChunkReader
+	volumes map[blob.VolumeID]*namedVolume
+	pending int // bytes, of all volumes
+	scratch scratch
 }
 
-// note adds the stripes of a row.
-func (n *namedStripes) note(row kv.Write) error {
-	value := kvstore.ObjectValue(row)
-	if !objects.MayHaveStripes(value) {
+type namedVolume struct {
+	stored  []extent
+	pending []byte
+}
+
+// neededBy returns the blobs that a row needs in a point. A row that can't be decoded is saved as it is, and needs none.
+func (n *namedChunks) neededBy(row kv.Write) []codec.Chunk {
+	var chunks []codec.Chunk
+	if value := kvstore.FileValue(row); value != nil {
+		chunks = filer.SavedChunks(value, n.now.Add(expirySkew))
+	} else {
+		chunks = n.reader.Blobs(kvstore.ObjectValue(row))
+	}
+	return slices.DeleteFunc(chunks, func(c codec.Chunk) bool { return c.IsGap() || c.IsParity() })
+}
+
+// note adds the chunks of a row.
+func (n *namedChunks) note(row kv.Write) (err error) {
+	chunks := n.neededBy(row)
+	for i := 0; i < len(chunks) && err == nil; i++ {
+		err = n.add(&chunks[i])
+	}
+	return err
+}
+
+func (n *namedChunks) add(c *codec.Chunk) error {
+	v, it := n.volumes[c.FID.Volume], item{key: c.FID.Key, cookie: c.FID.Cookie}
+	if c.IsFragment() {
+		it.kind = fragmentItem
+	}
+	if v == nil {
+		if v = new(namedVolume); n.volumes == nil {
+			n.volumes = map[blob.VolumeID]*namedVolume{}
+		}
+		n.volumes[c.FID.Volume] = v
+	}
+	if v.pending, n.pending = it.appendTo(v.pending), n.pending+itemBytes; n.pending < scratchBytes {
 		return nil
 	}
-	chunks, _ := objects.ChunksIn(value) // a row that can't be decoded is saved as it is
-	for i := range chunks {
-		if c := &chunks[i]; c.IsFragment() && c.Fragment.Position == 0 {
-			if err := n.add(c.FID, c.Fragment.Data); err != nil {
-				return err
-			}
+	n.pending = 0
+	for _, v := range n.volumes {
+		if len(v.pending) == 0 {
+			continue
 		}
+		e, err := n.scratch.put(v.pending)
+		if err != nil {
+			return err
+		}
+		v.stored, v.pending = append(v.stored, e), nil
 	}
 	return nil
 }
 
-func (n *namedStripes) add(first blob.FileID, data uint8) error {
-	name := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(nil, uint32(first.Volume)), uint64(first.Key))
-	return n.spool.Add(kv.Write{Key: string(append(name, data))})
+// each visits the chunks in a volume. A chunk may come several times.
+func (n *namedChunks) each(id blob.VolumeID, visit func(item) error) error {
+	v := n.volumes[id]
+	if v == nil {
+		return nil
+	}
+	for _, e := range v.stored {
+		if err := n.scratch.each(e, visit); err != nil {
+			return err
+		}
+	}
+	return eachItem(v.pending, visit)
 }
 
-// in returns the keys in a set. The calls follow the last note, and go through the sets in ascending order.
-//
-// A stripe that is passed on the way has no set. If the draft lacks its data volumes too, they were given up, and the draft counts the
-// stripe as lost. That keeps the older points, which may have its last copy.
-func (n *namedStripes) in(first uint32, draft *repo.Point) (map[blob.Key]bool, error) {
-	if n.sorted == nil {
-		n.sorted = n.spool.Sorted()
-		n.more = n.sorted.Next()
-	}
-	keys := map[blob.Key]bool{}
-	for ; n.more; n.more = n.sorted.Next() {
-		name := []byte(n.sorted.Row.Key)
-		volume := binary.BigEndian.Uint32(name)
-		if volume > first {
-			break
+// stripesIn returns the stripes of the set that begins with a volume.
+func (n *namedChunks) stripesIn(first uint32) (map[blob.Key]blob.Cookie, error) {
+	stripes := map[blob.Key]blob.Cookie{}
+	return stripes, n.each(blob.VolumeID(first), func(it item) error {
+		if it.kind == fragmentItem {
+			stripes[it.key] = it.cookie
 		}
-		if volume == first {
-			keys[blob.Key(binary.BigEndian.Uint64(name[4:]))] = true
-		} else if !hasVolumes(draft, volume, name[12]) {
-			draft.LostStripes++
-		}
-	}
-	return keys, n.sorted.Err
-}
-
-func hasVolumes(p *repo.Point, first uint32, count uint8) bool {
-	for i := range uint32(count) {
-		if _, has := p.Find(first + i); !has {
-			return false
-		}
-	}
-	return true
+		return nil
+	})
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"weed/client"
@@ -15,7 +14,7 @@ import (
 )
 
 // copyVolumes brings the draft's volumes up to date with all that was acknowledged before the call. named is nil until the names are saved.
-func (j *job) copyVolumes(ctx context.Context, step string, named *namedStripes) error {
+func (j *job) copyVolumes(ctx context.Context, step string, named *namedChunks) error {
 	var all []client.Volume
 	err := remote.Persist(ctx, remote.Patience, func() (err error) {
 		all, err = j.cluster.Client.VolumeList(ctx)
@@ -74,7 +73,7 @@ func (j *job) draftVolumes(all []client.Volume) (sets []*client.Volume, total in
 		asOrdinary(&v)
 		v.ID, v.Collection, v.Garbage = listed.ID, listed.Collection, garbageOf(listed)
 		if now[v.ID] = v; listed.HasUnknownWrites() {
-			j.unknownWrites = fmt.Errorf("the point is saved, but some writes of volume %d are unknown. No older point was removed: weed status says more", v.ID)
+			j.unknownWrites = fmt.Sprintf("some writes of volume %d are unknown: weed status says more", v.ID)
 		}
 		if size := int64(listed.Size()); size >= v.Length() {
 			total += size - v.Length()
@@ -93,13 +92,13 @@ func garbageOf(v *client.Volume) int64 {
 	return int64(v.Copies[0].DeletedByteCount)
 }
 
-func (j *job) copySets(ctx context.Context, sets []*client.Volume, named *namedStripes, m *pace.Meter) (err error) {
+func (j *job) copySets(ctx context.Context, sets []*client.Volume, named *namedChunks, m *pace.Meter) (err error) {
 	p := &j.run.Draft
 	for _, listed := range sets {
 		i, _ := p.Find(listed.Column.First)
 		c := &setCopy{job: j, listed: listed, volumes: p.Volumes[i:][:listed.Column.Data], meter: m}
 		if named != nil {
-			if c.named, err = named.in(listed.Column.First, p); err != nil {
+			if c.named, err = named.stripesIn(listed.Column.First); err != nil {
 				return err
 			}
 		}
@@ -107,10 +106,7 @@ func (j *job) copySets(ctx context.Context, sets []*client.Volume, named *namedS
 		if err != nil {
 			return err
 		}
-		p.LostStripes += lacking
+		j.lacksStripes = j.lacksStripes || lacking > 0
 	}
-	if named != nil {
-		_, err = named.in(math.MaxUint32, p) // no set begins there
-	}
-	return err
+	return nil
 }

@@ -17,6 +17,7 @@ import (
 	"weed/internal/ops/backup/repo"
 	"weed/internal/security/secret"
 	"weed/internal/task/pace"
+	"weed/master"
 	"weed/storage/record"
 )
 
@@ -31,6 +32,8 @@ type Source struct {
 	Point *repo.Point
 	pace.Pace
 	Warn func(text string) // may be nil
+
+	restored *inventory // of the running restore
 }
 
 func (s *Source) warn(format string, args ...any) {
@@ -40,6 +43,12 @@ func (s *Source) warn(format string, args ...any) {
 }
 
 func (s *Source) name() string { return s.Point.Time.Format(repo.TimeLayout) }
+
+// begin refuses a point that can't become a working store. The caller must close s.restored otherwise.
+func (s *Source) begin(given *secret.Secret) error {
+	s.restored = &inventory{}
+	return cmp.Or(s.checkSecret(given), master.CheckRestore(&s.Point.Masters))
+}
 
 // checkSecret refuses a secret that opens none of the point's keys. given may be nil.
 func (s *Source) checkSecret(given *secret.Secret) error {
@@ -76,9 +85,13 @@ func (s *Source) openLog(ctx context.Context, v *repo.Volume, p blob.Placement, 
 	if err = cmp.Or(err, blob.CheckCollection(v.Collection)); err != nil {
 		return nil, fmt.Errorf("%w: volume %d: %w", repo.ErrDamaged, v.ID, err)
 	}
-	head := bytes.Clone(v.Head)
+	head, restored := bytes.Clone(v.Head), s.restored
 	head[record.PlacementOffset] = p.Byte()
-	rest, err := s.Repo.ReadLog(ctx, v, readAhead)
+	rest, err := s.Repo.ReadLog(ctx, v, readAhead, func(segment repo.Segment, content []byte) {
+		if len(s.Point.Stores) > 0 {
+			restored.note(v, segment, content)
+		}
+	})
 	return m.Reader(ctx, io.MultiReader(bytes.NewReader(head), rest)), err
 }
 

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,10 +18,12 @@ import (
 )
 
 // RestoreCluster restores a whole point into a running cluster that has no volumes and no names. The same call continues after an interruption.
+// After a *Loss, everything else is restored.
 func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
-	if err := s.checkSecret(c.Secret); err != nil {
+	if err := s.begin(c.Secret); err != nil {
 		return err
 	}
+	defer s.restored.close()
 	var present, missing []*repo.Volume
 	err := remote.Persist(ctx, remote.StartTime, func() (err error) {
 		present, missing, err = s.findVolumes(ctx, c)
@@ -32,6 +33,12 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		return err
 	}
 	sh, store, err := s.prepare(ctx, c, missing)
+	closed := store != nil
+	defer func() {
+		if closed {
+			s.warn("clients get 503 until this restore is finished, or is given up with weed restore -abandon")
+		}
+	}()
 	if err != nil {
 		return err
 	}
@@ -69,15 +76,17 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	if err := sets.confirm(ctx); err != nil {
 		return err
 	}
-	if store != nil {
-		if err := endLoad(ctx, store); err != nil {
-			return err
-		}
-	}
 	// The protected collections come after their buckets. Before that, a filer would tell the masters that these buckets are deleted.
 	last := sh.sequences(nil)
 	last.Stores = s.Point.Masters.Stores
-	return cmp.Or(persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) }), sets.lackingParity())
+	if err = persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) }); err == nil && store != nil {
+		err = c.open(ctx, store)
+	}
+	if err != nil {
+		return err
+	}
+	closed = false
+	return errors.Join(s.checkRestored(ctx), sets.lackingParity())
 }
 
 // persist repeats a request while the masters elect a leader. They restart one after the other when they get a number of -survive.
@@ -212,7 +221,7 @@ func (s *Source) emptyStore(ctx context.Context, c *Cluster) (*remote.Store, err
 	store.ID = ""
 	err = s.beginLoad(ctx, &s.Point.Stores[0], store)
 	if remote.StatusOf(err) == http.StatusConflict {
-		err = fmt.Errorf("%w: %s", err, notEmptyAdvice)
+		return nil, fmt.Errorf("%w: %s", err, notEmptyAdvice)
 	}
 	return store, err
 }

@@ -43,10 +43,12 @@ func (s *Source) StoreDir(dir string, index int) string {
 }
 
 // RestoreDir fills an empty directory for one weed server. The same call continues after an interruption. given may be nil.
+// After a *Loss, everything else is restored.
 func (s *Source) RestoreDir(ctx context.Context, dir string, given *secret.Secret) (err error) {
-	if err := s.checkSecret(given); err != nil {
+	if err := s.begin(given); err != nil {
 		return err
 	}
+	defer s.restored.close()
 	for _, names := range s.Point.Stores {
 		if !filepath.IsLocal(names.ID) || strings.Contains(names.ID, "/") {
 			return fmt.Errorf("%w: a store has the id %q", repo.ErrDamaged, names.ID)
@@ -80,7 +82,10 @@ func (s *Source) RestoreDir(ctx context.Context, dir string, given *secret.Secre
 			return err
 		}
 	}
-	return s.finishDir(ctx, dir)
+	if err := s.finishDir(ctx, dir); err != nil {
+		return err
+	}
+	return s.checkRestored(ctx)
 }
 
 func (s *Source) checkEmpty(dir string, given *secret.Secret) error {

@@ -2,13 +2,16 @@ package backup
 
 import (
 	"errors"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"weed/internal/blob"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
+	"weed/internal/wire"
 )
 
 // A restore empties the directories of the masters and of each store before it fills them.
@@ -30,4 +33,16 @@ func TestRestoreIntoADirectoryReplacesNothing(t *testing.T) {
 			t.Errorf("the file has %q, after %v; want the error %q", left, err, want)
 		}
 	}
+}
+
+func TestARestoreLeavesKeysAndVolumeIDs(t *testing.T) {
+	for _, records := range []wire.Records{{LastKey: math.MaxInt64 - 1}, {LastKey: math.MaxInt64 - 1<<33}, {LastVolumeID: math.MaxUint32 - 1}} {
+		s, dir := &Source{Point: &repo.Point{Masters: records}}, t.TempDir()
+		err := s.RestoreDir(t.Context(), dir, nil)
+		if files, _ := os.ReadDir(dir); err == nil || !strings.Contains(err.Error(), "too few") || len(files) > 0 {
+			t.Errorf("%+v has left %d files: %v", records, len(files), err)
+		}
+	}
+	highest := &Source{Point: &repo.Point{Masters: wire.Records{LastKey: uint64(blob.MaxKey), LastVolumeID: 4_000_000_000}}}
+	check(t, highest.RestoreDir(t.Context(), t.TempDir(), nil))
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -78,4 +79,16 @@ func TestASetIsRestored(t *testing.T) {
 	if sh.point.Volumes[1].Column = (repo.Column{}); sh.savedSets(nil) != nil {
 		t.Error("a set that was dissolving is restored as a set")
 	}
+}
+
+func TestAnUnreadableSetFailsTheRestore(t *testing.T) {
+	column := repo.Column{Set: 7, First: 10, Scheme: erasure.Scheme{Data: 2, Parity: 1}}
+	sh := &shape{point: &repo.Point{Volumes: []repo.Volume{{ID: 10, Column: column}, {ID: 11, Column: column}}}}
+	synctest.Test(t, func(t *testing.T) {
+		c := &setTaker{has: [2]bool{true}, tooSmall: true}
+		f := &setFiller{place: c.place, send: c.send, warn: t.Logf}
+		if err := f.run(t.Context(), sh.savedSets(nil)); err == nil || !strings.Contains(err.Error(), "can't be read") {
+			t.Errorf("with one of two data columns: %v", err)
+		}
+	})
 }

@@ -25,6 +25,17 @@ type Schedule struct {
 	Runs    Runs
 
 	warned string // about the target, which a run would repeat
+	// last is the time of the point from which the interval counts, and lastBegan the same moment on the monotonic clock.
+	last, lastBegan time.Time
+	wall            func() time.Time // replaces the machine's clock in tests
+}
+
+// now reads the machine's clock. Unlike the monotonic clock it goes on while the machine sleeps, but it may be set back.
+func (s *Schedule) now() time.Time {
+	if s.wall != nil {
+		return s.wall()
+	}
+	return time.Now().Round(0)
 }
 
 const (
@@ -36,7 +47,7 @@ const (
 
 // Run works until ctx ends. Only the leader begins a run. The target says when the next one is due, so a new leader needs no record.
 func (s *Schedule) Run(ctx context.Context) {
-	var ready, next time.Time
+	var ready, next, nextByWall time.Time
 	for leading := false; pause.For(ctx, time.Second/4); {
 		was := leading
 		if leading = s.Leads(); leading && !was {
@@ -45,9 +56,9 @@ func (s *Schedule) Run(ctx context.Context) {
 		} else if was && !leading {
 			s.Runs.end(wire.BackupRun{Failure: "the leading master has changed: try again"})
 		}
-		if now := time.Now(); leading && (now.After(next) || now.After(ready) && s.Runs.isStarted()) {
+		if now := time.Now(); leading && (now.After(next) || now.After(ready) && (s.now().After(nextByWall) || s.Runs.isStarted())) {
 			wait := s.step(ctx)
-			next = time.Now().Add(wait) // on the monotonic clock
+			next, nextByWall = time.Now().Add(wait), s.now().Add(wait)
 		}
 	}
 }
@@ -67,13 +78,13 @@ func (s *Schedule) step(ctx context.Context) time.Duration {
 		s.Log.Error("the backup has failed", "error", err)
 		return soon
 	}
-	last := s.lastGood(ctx, points)
-	if !last.IsZero() {
+	last, loss := s.lastRun(ctx, points)
+	if status.Failure = joinProblems(loss, status.Failure); !last.IsZero() && loss == nil {
 		status.Time = last.Unix()
 	}
 	s.Cluster.report(ctx, status)
 	switch {
-	case time.Since(last) < s.Every && !s.Runs.isStarted():
+	case !last.IsZero() && s.restAfter(last) > 0 && !s.Runs.isStarted():
 		return s.restAfter(last)
 	case running: // the previous leader, or an operator
 		s.Runs.end(wire.BackupRun{Failure: "another backup is writing to the target, from weed backup or from the previous leader: try again when it has ended"})
@@ -105,20 +116,27 @@ func (s *Schedule) step(ctx context.Context) time.Duration {
 	return s.restAfter(result.Point.Time)
 }
 
-// restAfter returns what is left of the interval that began with a point. That is never more than one interval, whatever the clock did.
+// restAfter returns what is left of the interval that began with a point, by the clock that has gone further.
 func (s *Schedule) restAfter(point time.Time) time.Duration {
-	return s.Every - max(time.Since(point), 0)
+	age := min(max(s.now().Sub(point), 0), s.Every)
+	if !point.Equal(s.last) {
+		s.last, s.lastBegan = point, time.Now().Add(-age)
+	}
+	return s.Every - max(age, time.Since(s.lastBegan))
 }
 
-// lastGood returns the time from which the interval counts, or zero. Neither a wrong clock nor a damaged point may postpone backups.
-func (s *Schedule) lastGood(ctx context.Context, points []repo.Entry) time.Time {
+// lastRun returns the time from which the interval counts, or zero, and the loss of that point. Neither a wrong clock nor a damaged point
+// may postpone backups.
+func (s *Schedule) lastRun(ctx context.Context, points []repo.Entry) (_ time.Time, loss error) {
 	for _, e := range slices.Backward(points) {
-		if !e.Time.Before(time.Now().Add(min(s.Every, time.Hour))) {
+		if !e.Time.Before(s.now().Add(min(s.Every, time.Hour))) && !e.Time.Equal(s.last) {
 			continue
 		}
-		if _, err := s.Repo.Load(ctx, e); !errors.Is(err, repo.ErrDamaged) {
-			return e.Time
+		if p, err := s.Repo.Load(ctx, e); err == nil {
+			return e.Time, lossOf(p)
+		} else if !errors.Is(err, repo.ErrDamaged) {
+			return e.Time, nil
 		}
 	}
-	return time.Time{}
+	return time.Time{}, nil
 }

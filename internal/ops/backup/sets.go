@@ -17,8 +17,8 @@ import (
 	"weed/storage/record"
 )
 
-// A set is saved by key, and not as the logs of its columns. A key is written once, so a saved fragment stays valid when its column is
-// rebuilt, moved or vacuumed. And a column that is away, damaged or incomplete needs no path of its own.
+// A set is saved by key and cookie, and not as the logs of its columns. So a saved fragment stays valid when its column is rebuilt, moved or
+// vacuumed. And a column that is away, damaged or incomplete needs no path of its own.
 
 // columnsOf returns the data columns of the set of a listed column, with what the draft has of them.
 func columnsOf(listed *client.Volume, had map[uint32]repo.Volume) []repo.Volume {
@@ -40,7 +40,7 @@ type setCopy struct {
 	listed  *client.Volume // any of its columns
 	volumes []repo.Volume  // in the draft, by position
 	meter   *pace.Meter
-	named   map[blob.Key]bool // nil until the names are saved
+	named   map[blob.Key]blob.Cookie // nil until the names are saved
 
 	// These belong to one try.
 	reader  *setReader
@@ -61,7 +61,7 @@ func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
 		}
 		// One lost stripe must not keep all others out of the backup. The wait for the columns that are away is not repeated for each set.
 		late := time.Since(since) > remote.Patience
-		if (late || c.job.run.Draft.LostStripes > 0) && c.reader != nil && c.reader.hasEnough() {
+		if (late || c.job.lacksStripes) && c.reader != nil && c.reader.hasEnough() {
 			return lacking, nil
 		}
 		if late || remote.IsDenied(err) || !pause.For(ctx, remote.RetryPause) {
@@ -156,6 +156,10 @@ func (c *setCopy) open(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		if err := c.job.readCookies(ctx, column, c.meter); err != nil {
+			return err
+		}
+		column.keep(func(f repo.Fragment) bool { return !c.isOutdated(blob.Key(f.Key), blob.Cookie(*f.Cookie)) })
 		if c.named == nil && c.reader.failed == 0 { // not while deletions wait, or while the backup may be needed soon
 			column.dropSparse(c.reader.isWhole)
 		}
@@ -169,10 +173,20 @@ func (c *setCopy) open(ctx context.Context) error {
 	return nil
 }
 
+func (c *setCopy) isNamed(key blob.Key) bool {
+	_, named := c.named[key]
+	return named
+}
+
+// isOutdated reports whether the rows name another stripe with this key. A store that returns to a snapshot gives its keys out again.
+func (c *setCopy) isOutdated(key blob.Key, cookie blob.Cookie) bool {
+	return c.isNamed(key) && c.named[key] != cookie
+}
+
 func (c *setCopy) addMissing(ctx context.Context) error {
 	for _, key := range c.reader.inLogOrder() {
 		missing := c.wanted &^ c.saved[key]
-		if missing == 0 || !c.named[key] && !c.reader.isWhole(key) {
+		if missing == 0 || !c.isNamed(key) && !c.reader.isWhole(key) {
 			continue
 		}
 		got := c.reader.read(ctx, key, missing)
@@ -194,7 +208,7 @@ func (c *setCopy) addMissing(ctx context.Context) error {
 // are left out, because a restored store would have to find out that they are no loss.
 func (c *setCopy) stays(key blob.Key) bool {
 	unknown := len(c.job.SkipStores) > 0 && (c.reader.listed[key].in != 0 || !c.reader.hasEnough())
-	return c.named[key] || c.saved[key] == c.wanted && (c.reader.isWhole(key) || unknown)
+	return c.isNamed(key) || c.saved[key] == c.wanted && (c.reader.isWhole(key) || unknown)
 }
 
 func (c *setCopy) finish(ctx context.Context) error {
@@ -203,7 +217,7 @@ func (c *setCopy) finish(ctx context.Context) error {
 			return err
 		}
 		if c.named != nil {
-			column.keep(c.stays)
+			column.keep(func(f repo.Fragment) bool { return c.stays(blob.Key(f.Key)) })
 		}
 	}
 	return cmp.Or(c.update(ctx), c.job.saveIfDue(ctx, nil))

@@ -32,13 +32,15 @@ type memorySet struct {
 	at      wire.SetLocation
 	columns [5]map[blob.Key]stripe.Fragment // nil while the column is away
 	rows    map[blob.Key][][]byte           // the data of the live stripes
+	cookie  blob.Cookie                     // of all stripes
+	lacking int                             // stripes, in the last point
 	ended   bool                            // the set has no record
 }
 
 const testPieceBytes = 10_000
 
 func newMemorySet(t *testing.T, keys ...blob.Key) *memorySet {
-	s := &memorySet{t: t, repo: &repo.Repo{Target: target.Dir(t.TempDir())}, rows: map[blob.Key][][]byte{},
+	s := &memorySet{t: t, cookie: 99, repo: &repo.Repo{Target: target.Dir(t.TempDir())}, rows: map[blob.Key][][]byte{},
 		at: wire.SetLocation{Set: 7, First: 10, Data: 3, Parity: 2, Columns: make([]wire.ColumnLocation, 5)}}
 	for i := range s.columns {
 		s.columns[i] = map[blob.Key]stripe.Fragment{}
@@ -51,12 +53,12 @@ func (s *memorySet) put(keys ...blob.Key) {
 	l := stripe.Layout{Scheme: erasure.Scheme{Data: 3, Parity: 2}, First: 10, Bytes: 3*testPieceBytes - 1}
 	for _, key := range keys {
 		buf := make([]byte, l.BufferBytes())
-		rand.NewChaCha8([32]byte{byte(key)}).Read(buf)
+		rand.NewChaCha8([32]byte{byte(key), byte(s.cookie)}).Read(buf)
 		fragments := l.Split(buf)
 		h, err := l.Encode(fragments)
 		check(s.t, err)
 		for i, data := range fragments {
-			s.columns[i][key] = stripe.Fragment{Cookie: 99, Pairs: fmt.Appendf(nil, `{"Stripe":%q}`, h.Text(key)), Data: bytes.Clone(data)}
+			s.columns[i][key] = stripe.Fragment{Cookie: s.cookie, Pairs: fmt.Appendf(nil, `{"Stripe":%q}`, h.Text(key)), Data: bytes.Clone(data)}
 		}
 		s.rows[key] = fragments[:3]
 	}
@@ -108,17 +110,17 @@ func (s *memorySet) fragment(_ context.Context, _ *wire.SetLocation, position in
 
 // backUp makes both passes of a run.
 func (s *memorySet) backUp() (*repo.Point, error) {
-	ctx, named := s.t.Context(), map[blob.Key]bool{}
+	ctx, named := s.t.Context(), map[blob.Key]blob.Cookie{}
 	run, err := s.repo.Begin(ctx, "000102030405060708090a0b0c0d0e0f", false)
 	check(s.t, err)
 	j := &job{Options: &Options{}, repo: s.repo, run: run, clock: trustedtime.New(), sets: s}
 	for key := range s.rows {
-		named[key] = true
+		named[key] = s.cookie
 	}
-	for _, named := range []map[blob.Key]bool{nil, named} {
+	for _, named := range []map[blob.Key]blob.Cookie{nil, named} {
 		sets, _ := j.draftVolumes([]client.Volume{{ID: 14, Column: wire.Column{Set: 7, First: 10, Data: 3, Parity: 2}}})
 		c := &setCopy{job: j, listed: sets[0], volumes: run.Draft.Volumes, meter: j.Begin("", -1), named: named}
-		run.Draft.LostStripes, err = c.run(ctx)
+		s.lacking, err = c.run(ctx)
 		if err = errors.Join(err, run.Flush()); err != nil {
 			return nil, err
 		}
@@ -131,8 +133,8 @@ func (s *memorySet) backUp() (*repo.Point, error) {
 func (s *memorySet) wantSaved(sent int64) *repo.Point {
 	s.t.Helper()
 	p, err := s.backUp()
-	if check(s.t, err); p.LostStripes != 0 || p.Added/testPieceBytes != sent {
-		s.t.Fatalf("%d stripes are lost, and %d bytes were sent; want %d fragments", p.LostStripes, p.Added, sent)
+	if check(s.t, err); s.lacking != 0 || p.Added/testPieceBytes != sent {
+		s.t.Fatalf("%d stripes are lost, and %d bytes were sent; want %d fragments", s.lacking, p.Added, sent)
 	}
 	for position := range p.Volumes {
 		v, records := &p.Volumes[position], 0
@@ -141,12 +143,12 @@ func (s *memorySet) wantSaved(sent int64) *repo.Point {
 		} else if !v.IsColumn() {
 			continue
 		}
-		r, err := s.repo.ReadLog(s.t.Context(), v, 0)
+		r, err := s.repo.ReadLog(s.t.Context(), v, 0, func(repo.Segment, []byte) {})
 		check(s.t, err)
 		log, err := io.ReadAll(r)
 		check(s.t, err)
 		whole := eachRecord(record.Version3, log, func(n *record.Needle) {
-			if records++; s.rows[n.Key] == nil || n.Cookie != 99 || !bytes.Equal(n.Data, s.rows[n.Key][position]) {
+			if records++; s.rows[n.Key] == nil || n.Cookie != s.cookie || !bytes.Equal(n.Data, s.rows[n.Key][position]) {
 				s.t.Errorf("volume %d has a wrong record of key %d", v.ID, n.Key)
 			}
 		})
@@ -209,7 +211,7 @@ func TestLostStripesAreReported(t *testing.T) {
 		}
 		s.columns[0][2].Data[0]++
 		s.columns[3], s.columns[4] = nil, nil
-		if p, err := s.backUp(); err != nil || p.LostStripes != 2 || damageOf(p) == nil {
+		if p, err := s.backUp(); err != nil || s.lacking != 2 {
 			t.Errorf("the point is %+v: %v", p, err)
 		}
 		s.columns[1] = nil
@@ -219,16 +221,52 @@ func TestLostStripesAreReported(t *testing.T) {
 	})
 }
 
-func TestStripesThatWereGivenUpKeepTheOlderPoints(t *testing.T) {
-	run, err := newMemorySet(t).repo.Begin(t.Context(), "000102030405060708090a0b0c0d0e0f", false)
-	check(t, err)
-	j := &job{run: run}
-	// The set of volume 10 has dissolved. So has the set of volume 20, but one of its volumes is gone. The set of volume 30 is gone.
-	j.draftVolumes([]client.Volume{{ID: 10}, {ID: 11}, {ID: 20}})
-	for _, first := range []blob.VolumeID{10, 20, 30} {
-		check(t, j.named.add(blob.FileID{Volume: first, Key: 1}, 2))
+func TestASparseSegmentKeepsWhatTheClusterHasLost(t *testing.T) {
+	s := newMemorySet(t, 1, 2, 3)
+	s.wantSaved(9)
+	s.delete(1, 2)
+	s.wantSaved(0)
+	for _, column := range s.columns {
+		delete(column, 3)
 	}
-	if check(t, j.copySets(t.Context(), nil, &j.named, nil)); run.Draft.LostStripes != 2 {
-		t.Errorf("%d stripes are lost", run.Draft.LostStripes)
+	s.wantSaved(0)
+}
+
+// forgetCookies adds a point as release 0.7.0 has written it.
+func (s *memorySet) forgetCookies() {
+	ctx := s.t.Context()
+	run, err := s.repo.Begin(ctx, "000102030405060708090a0b0c0d0e0f", false)
+	check(s.t, err)
+	for i := range run.Draft.Volumes {
+		v := &run.Draft.Volumes[i]
+		segments, err := s.repo.Segments(ctx, v.Log)
+		check(s.t, err)
+		for _, segment := range segments {
+			for j := range segment.Fragments {
+				segment.Fragments[j].Cookie = nil
+			}
+		}
+		v.Log, err = run.Chain(ctx, segments)
+		check(s.t, err)
+	}
+	run.Draft.Time = time.Now()
+	check(s.t, run.Publish(ctx))
+}
+
+func TestKeysAreGivenOutAgain(t *testing.T) {
+	key, err := repo.ParseKey(bytes.Repeat([]byte("key"), 9))
+	check(t, err)
+	for _, key := range []*repo.Key{nil, key} {
+		s := newMemorySet(t, 1, 2)
+		s.repo.Key = key
+		s.wantSaved(6)
+		s.forgetCookies()
+		s.wantSaved(0)
+		for _, before := range []func(){func() {}, s.forgetCookies} {
+			before()
+			s.cookie++
+			s.put(1, 2)
+			s.wantSaved(6)
+		}
 	}
 }

@@ -161,6 +161,11 @@ func (c *volumeCopy) align(ctx context.Context) error {
 	}
 	v := c.volume
 	same := v.Generation == c.log.Generation() && len(v.Head) == len(head) && c.end <= c.log.Length
+	if same && v.TailBytes == 0 && c.end > int64(len(head)) {
+		if err := c.recallTail(ctx); err != nil {
+			return err
+		}
+	}
 	if same {
 		tail := c.buffer[:min(v.TailBytes, tailBytes)]
 		if err := c.read(ctx, tail, c.end-int64(len(tail))); err != nil {
@@ -173,6 +178,22 @@ func (c *volumeCopy) align(ctx context.Context) error {
 		c.truncate(0)
 	}
 	return c.lookAtDamage(ctx)
+}
+
+// recallTail reads the tail of segments that were truncated. The length alone proves nothing, because a store that has returned to a
+// snapshot writes other records at the same offsets.
+func (c *volumeCopy) recallTail(ctx context.Context) error {
+	if err := cmp.Or(c.job.run.Flush(), c.edit(ctx)); err != nil || len(c.segments) == 0 {
+		return err
+	}
+	last, err := c.job.repo.ReadChecked(ctx, c.segments[len(c.segments)-1])
+	if errors.Is(err, repo.ErrDamaged) {
+		c.job.noteDamage(err)
+		c.truncate(0)
+		return nil
+	}
+	c.extend(nil, last)
+	return err
 }
 
 // lookAtDamage drops the segments from a damaged record on, if that record was repaired since.

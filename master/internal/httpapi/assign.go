@@ -74,7 +74,7 @@ func (h blobRoutes) orSlowDown(err error) error {
 }
 
 func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error) {
-	w, err := h.api.readWish(ctx, false)
+	w, err := h.readWrite(ctx, false)
 	if err != nil {
 		return allocate.Assignment{}, err
 	}

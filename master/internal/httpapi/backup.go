@@ -1,12 +1,25 @@
 package httpapi
 
 import (
+	"errors"
+
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
+	"weed/master/internal/allocate"
 	"weed/master/internal/redundancy"
 )
+
+var errRestoring = errors.New("a restore from a backup is not finished: try again later (weed status says more)")
+
+// readWrite is readWish for a request that leads to a new blob. A restore could not go on after such a blob.
+func (h blobRoutes) readWrite(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (allocate.Wish, error) {
+	if h.Stores.IsRestoring() {
+		return allocate.Wish{}, errRestoring
+	}
+	return h.api.readWish(ctx, bodyIsBlob)
+}
 
 // serveRecords answers wire.PathRecords.
 func (h internalRoutes) serveRecords(ctx *fasthttp.RequestCtx) {

@@ -35,6 +35,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: node.ErrCatchingUp, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: node.ErrClaimed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: node.ErrSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: errRestoring, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 2},
 	{Kind: errSlowDown, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedSlowDown, RetryAfterSeconds: 1},
 	{Kind: node.ErrNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: state.ErrConflict, Status: fasthttp.StatusServiceUnavailable, Text: "the members of the volume have just changed: try again", RetryAfterSeconds: 1},

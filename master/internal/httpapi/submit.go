@@ -21,7 +21,7 @@ var pairPrefix = []byte("Seaweed-")
 // serveSubmit answers POST /submit: it assigns a fid and passes the body unchanged to a volume server. A body that
 // is too large for one blob is stored in chunks.
 func (h blobRoutes) serveSubmit(ctx *fasthttp.RequestCtx) {
-	w, err := h.api.readWish(ctx, true)
+	w, err := h.readWrite(ctx, true)
 	if err != nil {
 		h.api.fail(ctx, err)
 		return

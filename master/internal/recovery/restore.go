@@ -10,8 +10,23 @@ import (
 	"weed/master/state"
 )
 
-// minKeysLeft is how many keys a backup must leave. Even a cluster that has taken over the highest possible key has 256 times as many.
-const minKeysLeft = 1 << 32
+// What a backup must leave of the sequences. They never fall, and a restore skips up to half of the rest.
+const (
+	// A cluster that has taken over the highest possible key has 16 times as many keys.
+	minKeysLeft    = 1 << 36
+	minVolumesLeft = 8 * SkippedVolumes
+)
+
+// CheckSequences refuses the records of a backup after which a cluster would soon accept no writes.
+func CheckSequences(old *wire.Records) error {
+	switch {
+	case blob.Key(old.LastKey) > state.MaxKey-minKeysLeft:
+		return fmt.Errorf("%w: the last key %d would leave this cluster too few keys for new blobs", state.ErrMalformed, old.LastKey)
+	case old.LastVolumeID > math.MaxUint32-minVolumesLeft:
+		return fmt.Errorf("%w: the last volume id %d would leave this cluster too few ids for new volumes", state.ErrMalformed, old.LastVolumeID)
+	}
+	return nil
+}
 
 // Beyond returns a key and a volume id far above those of a backup. The old cluster has gone on after the backup, and clients still have those fids.
 func Beyond(old *wire.Records) (blob.Key, blob.VolumeID) {
@@ -22,8 +37,8 @@ func Beyond(old *wire.Records) (blob.Key, blob.VolumeID) {
 
 // Follow makes this cluster assign only keys and volume ids beyond those of a backup.
 func (rc *Controller) Follow(old *wire.Records) error {
-	if blob.Key(old.LastKey) > state.MaxKey-minKeysLeft { // the sequence never falls
-		return fmt.Errorf("%w: the last key %d would leave this cluster too few keys for new blobs", state.ErrMalformed, old.LastKey)
+	if err := CheckSequences(old); err != nil {
+		return err
 	}
 	if err := rc.refuseHeir(); err != nil {
 		return err

@@ -17,3 +17,14 @@ func (b *Book) Restore(records []wire.StoreRecord) error {
 	}
 	return b.table.Save()
 }
+
+// IsRestoring reports whether a running filer or gateway has reported an unfinished restore.
+func (c *Controller) IsRestoring() bool { return c.restoring.Load() }
+
+func (c *Controller) noteRestoring() {
+	restoring := false
+	for _, u := range c.uses {
+		restoring = restoring || u.Restoring
+	}
+	c.restoring.Store(restoring)
+}

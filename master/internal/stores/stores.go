@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/internal/wire"
@@ -40,6 +41,8 @@ type Controller struct {
 	book    *Book
 	share   shared.Round
 	changed chan struct{} // asks for an exchange at once
+
+	restoring atomic.Bool // a use says so; written under mu
 
 	deleting sync.Mutex // orders deletions of collections and new locks; taken before mu
 
@@ -96,6 +99,9 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	}
 	if delete(c.uses, who); !r.Leaves && verdict.Replaces == nil && len(c.uses) < maxUsers {
 		c.uses[who] = u
+	}
+	if r.Restoring != c.restoring.Load() {
+		c.noteRestoring()
 	}
 	return verdict
 }

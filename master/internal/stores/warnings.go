@@ -74,6 +74,9 @@ func (c *Controller) review() {
 	for _, w := range c.Strangers.warnings() {
 		warn(w)
 	}
+	if c.noteRestoring(); c.restoring.Load() {
+		warn(wire.StoreWarning{Kind: wire.StoreRestoring})
+	}
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
 	if len(unused) > 0 && len(used) > 0 && c.term.Now().Sub(c.term.Started) >= silence {
 		warn(warningOf(wire.StoreMissing, unused))

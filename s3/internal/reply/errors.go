@@ -81,6 +81,7 @@ var kinds = []struct {
 	{syscall.ENOSPC, s3err.ServiceUnavailable, diskFull},
 	{syscall.EDQUOT, s3err.ServiceUnavailable, diskFull},
 	{store.ErrFull, s3err.ServiceUnavailable, "the store is full: delete something, or give Redis more memory (maxmemory) or PostgreSQL more disk"},
+	{fence.ErrRestoring, s3err.ServiceUnavailable, fence.ErrRestoring.Error()},
 	{fence.ErrFenced, s3err.ServiceUnavailable, fence.Advice},
 	{store.ErrUnavailable, s3err.ServiceUnavailable, "the store of the buckets does not respond: try again"},
 	{store.ErrClosed, s3err.ServiceUnavailable, "the server is shutting down: try again"},

@@ -117,7 +117,7 @@ func (r *Repo) NewReader(ctx context.Context, segments []Segment, atOnce int) *C
 	return newReader(segments, atOnce, func(s Segment) ([]byte, error) { return r.ReadSegment(ctx, s) })
 }
 
-func newReader(segments []Segment, atOnce int, read func(Segment) ([]byte, error)) *ChainReader {
+func newReader(segments []Segment, atOnce int, read SegmentReader) *ChainReader {
 	return &ChainReader{waiting: segments, atOnce: atOnce, fetch: func(s Segment) chan fetched {
 		done := make(chan fetched, 1)
 		go func() {

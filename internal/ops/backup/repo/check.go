@@ -31,20 +31,20 @@ func markOf(ref Ref) string { return damagedDir + strings.TrimPrefix(ref.name(),
 // parseIn is parseRef for a file of dataDir or damagedDir.
 func parseIn(dir, name string) (Ref, bool) { return parseRef(dataDir + strings.TrimPrefix(name, dir)) }
 
-// readChecked reads a segment only to check it, and marks it if it is damaged. An error may be ErrDamaged and ErrNotMarked at once.
-func (r *Repo) readChecked(ctx context.Context, s Segment) error {
-	_, err := r.ReadSegment(ctx, s)
+// ReadChecked reads a segment, and marks it if it is damaged. An error may be ErrDamaged and ErrNotMarked at once.
+func (r *Repo) ReadChecked(ctx context.Context, s Segment) ([]byte, error) {
+	content, err := r.ReadSegment(ctx, s)
 	if !errors.Is(err, ErrDamaged) {
-		return err
+		return content, err
 	}
 	_, failure := r.Target.Get(ctx, markOf(s.Ref))
 	if errors.Is(failure, fs.ErrNotExist) {
 		failure = r.Target.Put(ctx, markOf(s.Ref), nil)
 	}
 	if failure != nil {
-		return fmt.Errorf("%w, and %w", err, ErrNotMarked)
+		return nil, fmt.Errorf("%w, and %w", err, ErrNotMarked)
 	}
-	return err
+	return nil, err
 }
 
 // usable returns the files of data that are there, and are not marked as damaged.
@@ -128,7 +128,7 @@ func (run *Run) CheckShare(ctx context.Context, read func(bytes int64) error) (d
 		if crc32.ChecksumIEEE([]byte(s.name()))-from > length {
 			return nil
 		}
-		if err := run.repo.readChecked(ctx, s); err != nil {
+		if _, err := run.repo.ReadChecked(ctx, s); err != nil {
 			return err
 		}
 		if run.IsDue() { // otherwise a long check would look like a dead run

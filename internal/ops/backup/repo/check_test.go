@@ -30,7 +30,7 @@ func TestADamagedFileIsNotInherited(t *testing.T) {
 	unlimited := func(int64) error { return nil }
 	for name, find := range map[string]func(context.Context, *Repo) error{
 		"by Verify": func(ctx context.Context, r *Repo) (damage error) {
-			check(t, r.Verify(ctx, unlimited, func(_ Entry, err error) { damage = err }))
+			check(t, r.NewVerifier(unlimited).Check(ctx, func(*Point) {}, func(_ Entry, err error) { damage = err }))
 			return damage
 		},
 		"by a run that fails later": func(ctx context.Context, r *Repo) error {

@@ -18,9 +18,10 @@ type Column struct {
 
 // A Fragment is a record in a segment of a column. A segment may also have records of stripes that were deleted since, and does not list those.
 type Fragment struct {
-	Key    uint64 `json:"key,string"`
-	Offset uint32 `json:"at"`
-	Bytes  uint32 `json:"bytes"`
+	Key    uint64  `json:"key,string"`
+	Cookie *uint32 `json:"cookie,omitempty"` // release 0.7.0 saves none
+	Offset uint32  `json:"at"`
+	Bytes  uint32  `json:"bytes"`
 }
 
 // IsColumn reports whether the volume belongs to a set.
@@ -42,21 +43,23 @@ func (p *Point) format() byte {
 	return firstFormat
 }
 
-// ReadLog returns the log of a volume after its superblock. atOnce is as for NewReader.
-func (r *Repo) ReadLog(ctx context.Context, v *Volume, atOnce int) (io.Reader, error) {
+// ReadLog returns the log of a volume after its superblock. atOnce is as for NewReader. seen gets each whole segment, from any goroutine.
+func (r *Repo) ReadLog(ctx context.Context, v *Volume, atOnce int, seen func(Segment, []byte)) (io.Reader, error) {
 	segments, err := r.Segments(ctx, v.Log)
-	if !v.IsColumn() {
-		return r.NewReader(ctx, segments, atOnce), err
-	}
-	return newReader(segments, atOnce, func(s Segment) ([]byte, error) { return r.readFragments(ctx, s) }), err
+	return newReader(segments, atOnce, func(s Segment) ([]byte, error) {
+		content, err := r.ReadSegment(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		if seen(s, content); v.IsColumn() {
+			return s.listedIn(content)
+		}
+		return content, nil
+	}), err
 }
 
-// readFragments returns the records that a segment lists.
-func (r *Repo) readFragments(ctx context.Context, s Segment) ([]byte, error) {
-	content, err := r.ReadSegment(ctx, s)
-	if err != nil {
-		return nil, err
-	}
+// listedIn returns the records that a segment lists, in the memory of its content.
+func (s *Segment) listedIn(content []byte) ([]byte, error) {
 	listed, end := content[:0], int64(0)
 	for _, f := range s.Fragments {
 		from := int64(f.Offset)

@@ -27,8 +27,18 @@ type Point struct {
 	Volumes []Volume     `json:"volumes"`           // by id
 	Checked Check        `json:"checked,omitzero"`
 	Owner   *Owner       `json:"owner,omitempty"` // of a draft whose run may go on
-	// LostStripes counts the stripes that the rows name, and of which the cluster could not give all data.
+
+	// Complete says that the run has found each chunk that the rows name, and no damage. Otherwise Loss says what it has found, for people.
+	// Points of releases up to 0.7.0 have neither.
+	Complete bool   `json:"complete,omitempty"`
+	Loss     string `json:"loss,omitempty"`
+	// LostStripes is the only loss that release 0.7.0 records.
 	LostStripes int `json:"lostStripes,omitempty"`
+}
+
+// HasLoss reports whether the point is known to lack data.
+func (p *Point) HasLoss() bool {
+	return p.Loss != "" || p.LostStripes > 0 || slices.ContainsFunc(p.Volumes, func(v Volume) bool { return v.Damage != 0 })
 }
 
 // Find returns the index of a volume.

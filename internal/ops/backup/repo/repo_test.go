@@ -172,7 +172,7 @@ func addPoint(t *testing.T, r *Repo, replace bool) {
 // wantIntact also checks the number of points and of files with data.
 func wantIntact(t *testing.T, r *Repo, points, files int) {
 	t.Helper()
-	check(t, r.Verify(t.Context(), func(int64) error { return nil }, func(e Entry, err error) {
+	check(t, r.NewVerifier(func(int64) error { return nil }).Check(t.Context(), func(*Point) {}, func(e Entry, err error) {
 		if points--; err != nil {
 			t.Errorf("%s: %v", e.Run, err)
 		}
@@ -297,7 +297,7 @@ func TestRunsAtOnce(t *testing.T) {
 					continue
 				}
 				_, thinErr := r.Thin(t.Context(), Keep{"": 2}, time.Now())
-				verifyErr := r.Verify(t.Context(), func(int64) error { return nil }, func(_ Entry, damage error) { err = errors.Join(err, damage) })
+				verifyErr := r.NewVerifier(func(int64) error { return nil }).Check(t.Context(), func(*Point) {}, func(_ Entry, damage error) { err = errors.Join(err, damage) })
 				if err := errors.Join(err, thinErr, verifyErr); err != nil {
 					t.Error(err)
 				}

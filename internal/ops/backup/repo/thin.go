@@ -36,7 +36,11 @@ func (r *Repo) Thin(ctx context.Context, keep Keep, now time.Time) (done Thinned
 	}
 	// This is the target's time, so the clocks of the runs do not matter.
 	latest := slices.MaxFunc(points, byWriting).modified
-	surplus, sweep := keep.surplus(points, now), len(keep) > 0
+	surplus, err := r.surplus(ctx, keep, points, now)
+	if err != nil {
+		return done, err
+	}
+	sweep := len(keep) > 0
 	for _, e := range all {
 		// A draft that is far ahead of the latest point is from a wrong clock.
 		files, superseded := e.earlier, !e.modified.After(latest) || e.modified.Sub(latest) > 24*time.Hour
@@ -62,6 +66,28 @@ func (r *Repo) Thin(ctx context.Context, keep Keep, now time.Time) (done Thinned
 		err = r.sweep(ctx, &done)
 	}
 	return done, err
+}
+
+// surplus returns the points to remove. A point with a loss ages like any other point, but never takes the place of a good point.
+func (r *Repo) surplus(ctx context.Context, keep Keep, points []Entry, now time.Time) ([]Entry, error) {
+	surplus := keep.surplus(points, now)
+	if len(surplus) == 0 {
+		return nil, nil
+	}
+	var good []Entry
+	kept := map[string]bool{}
+	for _, e := range points {
+		switch p, err := r.Load(ctx, e); {
+		case err == nil && !p.HasLoss():
+			good, kept[e.Run] = append(good, e), true
+		case err != nil && !isUnreadable(err) && !errors.Is(err, fs.ErrNotExist):
+			return nil, err
+		}
+	}
+	for _, e := range keep.surplus(good, now) {
+		delete(kept, e.Run)
+	}
+	return slices.DeleteFunc(surplus, func(e Entry) bool { return kept[e.Run] }), nil
 }
 
 func (r *Repo) hasEnded(ctx context.Context, draft Entry, now time.Time) bool {

@@ -93,8 +93,10 @@ func readAll(r io.Reader, size int64) ([]byte, error) {
 		return nil, ErrTooLarge
 	}
 	content := make([]byte, size)
-	_, err := io.ReadFull(r, content)
-	return content, err
+	if _, err := io.ReadFull(r, content); err != nil {
+		return nil, err
+	}
+	return content, nil
 }
 
 // List implements Target.
