@@ -104,7 +104,7 @@ func useFiler(ctx context.Context, e *Env) (err error) {
 
 // mirrors returns the links of buckets, and adds those of their problems that have not reached the masters yet.
 func (s *survey) mirrors(ctx context.Context, e *Env) []wire.BucketLink {
-	if !s.hasFront() {
+	if !s.hasFront() || s.has(problems.RestoreUnfinished) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, statusPatience)

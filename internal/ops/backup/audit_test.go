@@ -2,13 +2,13 @@ package backup
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"weed/filer"
 	"weed/filer/codec"
 	"weed/filer/store"
 	"weed/internal/blob"
@@ -26,6 +26,12 @@ func putRecord(key blob.Key, size int) []byte {
 	_ = r.EncodePut(record.Version3, &record.Needle{Key: key, Cookie: 9, Data: data, Checksum: record.Checksum(data)})
 	r.Stamp(1 << 20)
 	return r.AppendTo(nil)
+}
+
+// fileValue returns a file without attributes, as filer/FORMAT.md describes it.
+func fileValue(fid blob.FileID, expires int64) []byte {
+	value := binary.AppendVarint([]byte{0: 1, 10: 0}, expires)
+	return codec.AppendChunks(append(value, 0, 0), []codec.Chunk{{FID: fid, Size: 1}})
 }
 
 // verifyStore saves a store with volume 1, in which key 1 is live and key 2 is deleted, and returns the verdict of Verify.
@@ -76,7 +82,7 @@ func TestAPointNeedsTheChunksOfItsFiles(t *testing.T) {
 		}
 		top := put(c.dir, store.Record{Dir: true})
 		put(c.dir+"/b", store.Record{Dir: true})
-		put(c.dir+"/b/file", store.Record{Value: (&filer.Entry{Chunks: []codec.Chunk{{FID: c.fid, Size: 1}}, Expires: c.expires}).Encode()})
+		put(c.dir+"/b/file", store.Record{Value: fileValue(c.fid, c.expires)})
 		if c.removed {
 			check(t, s.RemoveTree(t.Context(), c.dir, top))
 		}

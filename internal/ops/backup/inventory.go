@@ -141,6 +141,7 @@ func (x *inventory) salvage(version record.Version, window []byte, run []repo.Se
 		}
 		return list, err
 	}
+	sound := 1 // bytes of the last step; 0 within damage
 	for run = run[1:]; len(window) > 0 || len(run) > 0; {
 		if len(window) < segmentBytes && len(run) > 0 { // the next record may end in the next segment
 			next, err := x.read(run[0])
@@ -149,7 +150,10 @@ func (x *inventory) salvage(version record.Version, window []byte, run []repo.Se
 			}
 			window, run = slices.Concat(window, next), run[1:]
 		}
-		sound := eachRecord(version, window, func(*record.Needle) {})
+		// Any zeros pass for a tombstone, so only a record with a checksum ends the damage.
+		if sound > 0 || len(window) >= record.HeaderSize && record.ParseHeader(window).Size > 0 {
+			sound = eachRecord(version, window, func(*record.Needle) {})
+		}
 		list, window = appendRecords(list, version, window[:sound]), window[min(max(sound, recordAlignment), len(window)):]
 	}
 	return list, nil

@@ -153,11 +153,11 @@ func TestAnInterruptedRestoreClosesTheStore(t *testing.T) {
 		c.alone(m, flags...)
 		c.awaitShell(m, "store.list", m.filerAt)
 		run := p.start(restoreAll, server, "-rate=10kB")
-		c.awaitWeed(m, "status", 1, "restore from a backup is not finished")
+		c.awaitWeed(m, "status", 2, "restore from a backup is not finished")
 		run.Kill()
 		m.Kill()
 		c.alone(m, flags...)
-		c.awaitWeed(m, "status", 1, "restore from a backup is not finished", "-abandon")
+		c.awaitWeed(m, "status", 2, "restore from a backup is not finished", "-abandon")
 		for _, request := range [][2]string{{"GET", "/photos/small"}, {"PUT", "/new"}, {"GET", "/"}} {
 			wantAnswer(t, s3Do(m.s3, request[0], request[1], ""), 503, "restore")
 		}
@@ -174,6 +174,7 @@ func TestAnInterruptedRestoreClosesTheStore(t *testing.T) {
 		}
 		c.wantObjects(m.s3, "/photos")
 		c.putObjects(m.s3, "/new")
+		p.want(0, "is saved", backUpAll, server, "-to="+t.TempDir())
 		c.awaitWeed(m, "status", 0)
 		m.Kill()
 	}
