@@ -98,7 +98,7 @@ func (a *audit) goOn(ctx context.Context) error {
 }
 
 func (a *audit) checkVolume(ctx context.Context, v *repo.Volume) error {
-	var batch []item
+	batch := make([]item, 0, min(a.named.volumes[blob.VolumeID(v.ID)].count, chunksAtOnce))
 	err := a.named.each(blob.VolumeID(v.ID), func(it item) (err error) {
 		if batch = append(batch, it); len(batch) == chunksAtOnce {
 			batch, err = batch[:0], a.checkBatch(ctx, v, batch)

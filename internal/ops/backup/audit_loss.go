@@ -10,6 +10,7 @@ import (
 
 	"weed/filer"
 	"weed/filer/codec"
+	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/meta/kv"
@@ -85,7 +86,7 @@ func (a *audit) nameLosses(ctx context.Context) (err error) {
 // judge counts the suspects that a check would report. An operator gives a loss up by deleting its name, or by moving it to /lost+found.
 func (a *audit) judge(all iter.Seq[kv.Write], found suspects) {
 	places, counted := kvstore.Places(all, found.rows), map[kvstore.Place]bool{}
-	a.replaceParts(all, places)
+	replaceParts(all, places)
 	for i, p := range places {
 		if p == (kvstore.Place{}) || filer.IsAside(p.Path) || counted[p] {
 			continue
@@ -97,7 +98,7 @@ func (a *audit) judge(all iter.Seq[kv.Write], found suspects) {
 }
 
 // replaceParts replaces the places of parts with the places of their objects. A part knows only its upload.
-func (a *audit) replaceParts(all iter.Seq[kv.Write], places []kvstore.Place) {
+func replaceParts(all iter.Seq[kv.Write], places []kvstore.Place) {
 	parts := map[string][]int{}
 	for i := range places {
 		if p := &places[i]; p.Set == store.Parts {
@@ -110,7 +111,7 @@ func (a *audit) replaceParts(all iter.Seq[kv.Write], places []kvstore.Place) {
 	var owners []kv.Write
 	var owned [][]int
 	for row := range all {
-		if indexes := parts[a.named.reader.Upload(kvstore.ObjectValue(row))]; indexes != nil {
+		if indexes := parts[objects.UploadIn(kvstore.ObjectValue(row))]; indexes != nil {
 			owners, owned = append(owners, kv.Write{Table: row.Table, Key: row.Key}), append(owned, indexes)
 		}
 	}

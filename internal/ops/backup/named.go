@@ -27,6 +27,7 @@ type namedChunks struct {
 }
 
 type namedVolume struct {
+	count   int
 	stored  []extent
 	pending []byte
 }
@@ -62,6 +63,7 @@ func (n *namedChunks) add(c *codec.Chunk) error {
 		}
 		n.volumes[c.FID.Volume] = v
 	}
+	v.count++
 	if v.pending, n.pending = it.appendTo(v.pending), n.pending+itemBytes; n.pending < scratchBytes {
 		return nil
 	}
