@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/base64"
@@ -16,6 +17,7 @@ import (
 
 	"weed/internal/cluster/clusterid"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -42,7 +44,7 @@ type Config struct {
 	// DialTimeout bounds the making of a connection. Default 3 s.
 	DialTimeout time.Duration
 	// RetryWait bounds the time that one call spends waiting because servers answer 503 or 429 with
-	// Retry-After. Default 10 s; negative means not to wait.
+	// Retry-After. Default 10 s, and 30 s if the cause is a server that is late; negative means not to wait.
 	RetryWait time.Duration
 	// LookupTTL is how long the locations of a volume are believed. Default 1 min.
 	LookupTTL time.Duration
@@ -92,9 +94,6 @@ func (cfg Config) withDefaults() (Config, error) {
 	setDefault(&cfg.LookupTTL, time.Minute)
 	setDefault(&cfg.LookupEntries, 16384)
 	setDefault(&cfg.MaxGetBytes, 256<<20)
-	if cfg.RetryWait == 0 {
-		cfg.RetryWait = 10 * time.Second
-	}
 	return cfg, nil
 }
 
@@ -183,11 +182,25 @@ func (c *Client) Close() error {
 
 // patience is what is left of Config.RetryWait in one call.
 type patience struct {
-	c    *Client
-	left time.Duration
+	c        *Client
+	left     time.Duration
+	began    time.Time // of the first wait
+	extended bool
 }
 
-func (c *Client) patience() patience { return patience{c: c, left: max(c.cfg.RetryWait, 0)} }
+// defaultRetryWait outlasts a failover.
+const defaultRetryWait = 10 * time.Second
+
+func (c *Client) patience() patience {
+	return patience{c: c, left: max(cmp.Or(c.cfg.RetryWait, defaultRetryWait), 0)}
+}
+
+// extend gives the call the time for servers that are only slow, unless the caller has chosen a time.
+func (p *patience) extend() {
+	if !p.extended && p.c.cfg.RetryWait == 0 {
+		p.left, p.extended = p.left+pause.Limit-defaultRetryWait, true
+	}
+}
 
 // wait sleeps for as long as the failed server asked. It reports false when the call must end with err:
 // the server did not ask, the wait would be too long, or the context ended meanwhile.
@@ -199,6 +212,12 @@ func (p *patience) sleep(ctx context.Context, d time.Duration) bool {
 		return false
 	}
 	if deadline, ok := ctx.Deadline(); ok && deadline.Sub(p.c.clock.Now()) < d {
+		return false
+	}
+	// The servers may have waited, too, before each refusal.
+	if now := p.c.clock.Now(); p.began.IsZero() {
+		p.began = now
+	} else if now.Sub(p.began) > max(p.c.cfg.RetryWait, pause.Limit) {
 		return false
 	}
 	p.left -= d

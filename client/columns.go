@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -68,8 +69,8 @@ func (k Columns) Relocate(ctx context.Context, volume blob.VolumeID) (*wire.SetL
 	return e.set, err
 }
 
-// request addresses a fragment. It fails for a column that is known not to respond.
-func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID) (*outgoing, error) {
+// request addresses a fragment. A watched request fails for a column that is known not to respond.
+func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID, watched bool) (*outgoing, error) {
 	position := uint32(fid.Volume) - set.First
 	if position >= uint32(len(set.Columns)) {
 		return nil, invalid("volume %d is not in the set of volume %d", fid.Volume, set.First)
@@ -78,8 +79,6 @@ func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID) 
 	if column.URL == "" {
 		return nil, fmt.Errorf("%w: no server has volume %d", ErrUnavailable, fid.Volume)
 	}
-	// A put finds out for itself: one late probe of a busy server must not turn stripes into copies.
-	watched := method != fasthttp.MethodPut
 	if watched && k.c.isSilent(k.c.blobKey(column.URL)) {
 		return nil, fmt.Errorf("%s: %w", column.URL, errSilent)
 	}
@@ -90,7 +89,8 @@ func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID) 
 
 // Put stores a fragment with its header and further pairs. It succeeds only if the server reports the header's checksum.
 func (k Columns) Put(ctx context.Context, set *wire.SetLocation, fid blob.FileID, h *stripe.Header, data []byte, pairs map[string]string) error {
-	o, err := k.request(set, fasthttp.MethodPut, fid)
+	// A put finds out for itself: one late probe of a busy server must not turn stripes into copies.
+	o, err := k.request(set, fasthttp.MethodPut, fid, false)
 	if err != nil {
 		return err
 	}
@@ -115,6 +115,8 @@ func (k Columns) Put(ctx context.Context, set *wire.SetLocation, fid blob.FileID
 type FragmentOptions struct {
 	Range   string        // see DownloadOptions
 	Timeout time.Duration // for the beginning of the response; 0 is Config.IOTimeout
+	// Patient waits for a server that misses a probe, or pauses in its response. It is for a reader that has no other way.
+	Patient bool
 }
 
 // Open reads a fragment from its column, and also returns the text of its stripe.Header. ErrNotFound says that this column lacks the key.
@@ -136,7 +138,7 @@ func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileI
 	if isOrdinary(set, fid.Volume) {
 		return k.openOrdinary(ctx, fid, opts)
 	}
-	o, err := k.request(set, fasthttp.MethodGet, fid)
+	o, err := k.request(set, fasthttp.MethodGet, fid, !opts.Patient)
 	if err != nil {
 		return nil, "", err
 	}
@@ -148,7 +150,7 @@ func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileI
 	if err != nil {
 		return nil, "", err
 	}
-	return k.download(ctx, cn, o)
+	return k.download(ctx, cn, o, opts)
 }
 
 // isOrdinary reports whether a volume is no column. set is from the lookup of any volume of that set.
@@ -164,18 +166,24 @@ func isOrdinary(set *wire.SetLocation, volume blob.VolumeID) bool {
 func (k Columns) openOrdinary(ctx context.Context, fid blob.FileID, opts FragmentOptions) (*Download, string, error) {
 	locations, at, failure := k.c.lookup(ctx, uint32(fid.Volume))
 	for _, l := range k.c.silentLast(k.c.order(locations)) {
-		cn, o, err := k.c.get(ctx, l.URL, fid.String(), "", (&DownloadOptions{Range: opts.Range}).header(), true)
+		cn, o, err := k.c.get(ctx, l.URL, fid.String(), "", (&DownloadOptions{Range: opts.Range}).header(), !opts.Patient)
 		if err == nil {
-			return k.download(ctx, cn, o)
+			return k.download(ctx, cn, o, opts)
 		}
-		failure = err
+		if !errors.Is(failure, ErrLate) { // a late copy is worth another request
+			failure = err
+		}
 	}
 	k.c.lookups.forget(uint32(fid.Volume), at)
 	return nil, "", failure
 }
 
-func (k Columns) download(ctx context.Context, cn *conn, o *outgoing) (*Download, string, error) {
-	cn.setTimeout(min(fragmentBodyTimeout, k.c.cfg.IOTimeout))
+func (k Columns) download(ctx context.Context, cn *conn, o *outgoing, opts FragmentOptions) (*Download, string, error) {
+	if opts.Patient {
+		cn.setTimeout(k.c.cfg.IOTimeout)
+	} else {
+		cn.setTimeout(min(fragmentBodyTimeout, k.c.cfg.IOTimeout))
+	}
 	if status := cn.head.StatusCode(); status != http.StatusOK && status != http.StatusPartialContent {
 		return nil, "", k.c.finishError(ctx, cn, o)
 	}
@@ -189,7 +197,7 @@ func (k Columns) Suspect(ctx context.Context, set *wire.SetLocation, fid blob.Fi
 	if isOrdinary(set, fid.Volume) { // its copies or shards repair each other
 		return nil
 	}
-	to, err := k.request(set, fasthttp.MethodPost, fid)
+	to, err := k.request(set, fasthttp.MethodPost, fid, true)
 	if err != nil {
 		return err
 	}
@@ -199,7 +207,7 @@ func (k Columns) Suspect(ctx context.Context, set *wire.SetLocation, fid blob.Fi
 
 // delete deletes one fragment.
 func (k Columns) delete(ctx context.Context, set *wire.SetLocation, fid blob.FileID, response *deleted) error {
-	o, err := k.request(set, fasthttp.MethodDelete, fid)
+	o, err := k.request(set, fasthttp.MethodDelete, fid, true)
 	if err != nil {
 		return err
 	}

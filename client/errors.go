@@ -23,7 +23,7 @@ var (
 	ErrUnavailable = errors.New("unavailable")
 	// ErrNotReached says, besides ErrUnavailable, that there was no connection: nothing was asked for.
 	ErrNotReached = errors.New("not reached")
-	// ErrLate says, besides ErrUnavailable, that FragmentOptions.Timeout has passed.
+	// ErrLate says, besides ErrUnavailable, that a server has not responded in time. It may only be busy.
 	ErrLate = errors.New("late")
 	// ErrShardsLost says, besides ErrUnavailable, that too few shards of an erasure-coded volume can be read for this blob.
 	ErrShardsLost = errors.New("too few shards")
@@ -90,17 +90,22 @@ func (e *StatusError) Unwrap() error {
 	return nil
 }
 
-// Is reports whether target is ErrShardsLost or ErrSlowDown, and the server has said so.
+// Is reports whether target is ErrShardsLost, ErrSlowDown or ErrLate, and the server has said so.
 func (e *StatusError) Is(target error) bool {
 	return e.Status == http.StatusServiceUnavailable && (target == ErrShardsLost && RefusalOf(e) == wire.RefusedShardsLost ||
-		target == ErrSlowDown && RefusalOf(e) == wire.RefusedSlowDown)
+		target == ErrSlowDown && RefusalOf(e) == wire.RefusedSlowDown || target == ErrLate && e.Kind == wire.RefusedLate)
 }
+
+// A lateError is also ErrLate.
+type lateError struct{ error }
+
+func (e lateError) Unwrap() []error { return []error{e.error, ErrLate} }
 
 // unavailable wraps a failure of the transport: it is ErrUnavailable and what the system said.
 func unavailable(host string, err error) error {
 	if isTimeout(err) {
 		// net's time-outs claim to be context.DeadlineExceeded; the caller's context has not ended.
-		return fmt.Errorf("%w: %s: %v", ErrUnavailable, host, err)
+		return lateError{fmt.Errorf("%w: %s: %v", ErrUnavailable, host, err)}
 	}
 	return fmt.Errorf("%w: %s: %w", ErrUnavailable, host, err)
 }

@@ -248,7 +248,7 @@ func (c *Client) cause(ctx context.Context, host string, err error) error {
 	}
 	// The connection's own deadline must not look like the context's.
 	if isTimeout(err) {
-		return fmt.Errorf("%w: %s transferred no data for %v", ErrUnavailable, host, c.cfg.IOTimeout)
+		return lateError{fmt.Errorf("%w: %s transferred no data for %v", ErrUnavailable, host, c.cfg.IOTimeout)}
 	}
 	var broken *sourceError
 	if errors.As(err, &broken) || errors.Is(err, ErrTooLarge) {

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/singleflight"
 
 	"weed/internal/blob"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -191,7 +192,7 @@ func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try fu
 		return invalid("fid %.100q", fid)
 	}
 	volume := uint32(id.Volume)
-	p := c.patience()
+	p, began := c.patience(), c.clock.Now()
 	var last error
 	for again := false; ; again = true {
 		locs, at, err := c.lookup(ctx, volume)
@@ -206,16 +207,7 @@ func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try fu
 			tries = c.silentLast(c.order(locs))
 		}
 		var waitFor error
-		for i, l := range tries {
-			last = try(l.URL, i < len(tries)-1 || waitFor != nil)
-			if last == nil || ctx.Err() != nil || !tryElsewhere(last) {
-				break
-			}
-			if retryAfter(last) > 0 {
-				waitFor = last
-			}
-		}
-		if last == nil {
+		if waitFor, last = tryInTurn(ctx, tries, &p, try); last == nil {
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -238,8 +230,33 @@ func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try fu
 		}
 		switch {
 		case elsewhere && p.sleep(ctx, wait):
-		case again || !old:
+		case again || !old || errors.Is(last, ErrLate) && c.clock.Now().Sub(began) >= pause.Limit:
 			return orContext(ctx, last)
 		}
 	}
+}
+
+// tryInTurn is one round of onReplicas. It returns the last refusal that asked for patience, and the last outcome.
+func tryInTurn(ctx context.Context, holders []Location, p *patience, try func(host string, watched bool) error) (waitFor, last error) {
+	silent := ""
+	for i, l := range holders {
+		last = try(l.URL, i < len(holders)-1 || waitFor != nil)
+		if last == nil || ctx.Err() != nil || !tryElsewhere(last) {
+			return waitFor, last
+		}
+		if retryAfter(last) > 0 {
+			waitFor = last
+		}
+		if errors.Is(last, errSilent) {
+			silent = l.URL
+			p.extend()
+		}
+	}
+	// The other holders have failed for good, so the silent holder is the last way.
+	if silent != "" && waitFor == nil && !errors.Is(last, ErrLate) {
+		if last = try(silent, false); retryAfter(last) > 0 {
+			waitFor = last
+		}
+	}
+	return waitFor, last
 }

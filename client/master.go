@@ -164,13 +164,18 @@ func (c *Client) callMaster(ctx context.Context, request outgoing, out any) erro
 	}
 	for p := c.patience(); ; {
 		var waitFor, last error
-		reached := false
+		reached, running, silent := false, 0, -1
 		first := int(c.master.Load())
-		for i := range n {
+		// If the others have failed, a master that was left for its silence is the last way, and is asked once more.
+		for i := 0; i < n || i == n && waitFor == nil && silent >= 0 && !errors.Is(last, ErrLate); i++ {
 			k := (first + i) % n
+			if i == n {
+				k = silent
+			}
 			o := request
 			o.host = c.cfg.Masters[k]
 			if waitFor != nil && c.isSilent(c.keyOf(&o)) { // the others are about to have a leader
+				running++
 				continue
 			}
 			o.watched = i < n-1 || waitFor != nil
@@ -184,6 +189,12 @@ func (c *Client) callMaster(ctx context.Context, request outgoing, out any) erro
 				c.master.Store(int32(k)) // so that the next round does not begin with a master that is away
 			}
 			reached = reached || !errors.Is(err, ErrNotReached)
+			if errors.Is(err, errSilent) {
+				silent = k
+			}
+			if errors.Is(err, ErrLate) || retryAfter(err) > 0 {
+				running++
+			}
 		}
 		if !reached && ctx.Err() == nil {
 			return &NoMasterError{Masters: c.cfg.Masters, Err: last}
@@ -194,6 +205,10 @@ func (c *Client) callMaster(ctx context.Context, request outgoing, out any) erro
 		pause := retryAfter(waitFor)
 		if n > 1 && pause == time.Second { // the least that Retry-After can say, and an election may end at any moment
 			pause = electionPause
+		}
+		// A majority that runs will have a leader, however slow it is.
+		if errors.Is(waitFor, ErrLate) || pause == electionPause && running > n/2 && RefusalOf(waitFor) == "" {
+			p.extend()
 		}
 		if !p.sleep(ctx, pause) {
 			return orContext(ctx, waitFor)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/singleflight"
+
+	"weed/internal/task/pause"
 )
 
 // A server that is stopped or cut off refuses nothing, so a request to it waits for IOTimeout. A short timeout would break requests that
@@ -24,7 +25,7 @@ const (
 	silentMemory = time.Minute
 )
 
-var errSilent = fmt.Errorf("%w: the server does not respond", ErrUnavailable)
+var errSilent error = lateError{fmt.Errorf("%w: the server does not respond", ErrUnavailable)}
 
 // silentServers are the servers whose last probe got no response.
 type silentServers struct {
@@ -67,7 +68,7 @@ func (c *Client) isSilent(to hostKey) bool {
 // then fails by itself, or a server that shuts down still completes it. The probe bypasses the pool, which waiting requests may have filled.
 func (c *Client) probe(to hostKey) <-chan singleflight.Result {
 	return c.silent.probes.DoChan(to.addr, func() (any, error) {
-		ctx, cancel := context.WithTimeout(c.root, probeTimeout)
+		ctx, cancel := pause.WithTimeout(c.root, probeTimeout)
 		defer cancel()
 		nc, err := c.pool.dial(ctx, to)
 		if err == nil {
@@ -77,7 +78,7 @@ func (c *Client) probe(to hostKey) <-chan singleflight.Result {
 				_, err = nc.Read(make([]byte, 512))
 			}
 		}
-		silent := err != nil && (isTimeout(err) || errors.Is(ctx.Err(), context.DeadlineExceeded))
+		silent := err != nil && (isTimeout(err) || pause.TimedOut(ctx))
 		c.silent.note(to.addr, silent)
 		return silent, nil
 	})

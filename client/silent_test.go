@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weed/internal/wire"
 )
 
 // stopped is a server that accepts connections and responds to nothing, until resume is called.
@@ -119,6 +121,43 @@ func TestSlowServerIsWaitedFor(t *testing.T) {
 	for c.PostJSON(UnlessSilent(ctx), slow, "/", nil, nil) != nil {
 		if ctx.Err() != nil {
 			t.Fatal("the slow server was never waited for")
+		}
+	}
+}
+
+func TestSilentServerIsTheLastWay(t *testing.T) {
+	t.Parallel()
+	// The other server fails when the silent server has been left.
+	pair := func(then http.HandlerFunc) []string {
+		silent, _, resume := stopped(t, then)
+		return []string{silent, serve(t, func(http.ResponseWriter, *http.Request) {
+			resume()
+			panic(http.ErrAbortHandler)
+		})}
+	}
+	m, v := &fakeMaster{}, &fakeVolume{}
+	v.put(fid1, "content")
+	copies := pair(v.handle)
+	m.place("3", copies[1], copies[0]) // the first read begins with the second copy
+	c, _ := newTestClient(t, Config{Masters: []string{m.serve(t)}})
+	if got, err := c.GetBytes(beforeIOTimeout(t), fid1, nil); err != nil || string(got) != "content" {
+		t.Errorf("read %q, %v", got, err)
+	}
+	c, _ = newTestClient(t, Config{Masters: pair(func(w http.ResponseWriter, _ *http.Request) { writeJSON(w, 200, Assignment{FID: fid1, URL: "a:1"}) })})
+	if _, err := c.Assign(beforeIOTimeout(t), AssignOptions{}); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestAssignWaitsLongerForLateServers(t *testing.T) {
+	for kind, want := range map[wire.Refusal]int{wire.RefusedLate: 30, wire.RefusedSlowDown: 10} {
+		c, clock := newTestClient(t, Config{Masters: []string{serve(t, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Retry-After", "1")
+			w.Header().Set(wire.HeaderRefusal, string(kind))
+			writeError(w, 503, "later")
+		})}})
+		if _, err := c.Assign(t.Context(), AssignOptions{}); RefusalOf(err) != kind || len(clock.Slept()) != want {
+			t.Errorf("%s: %v after %d seconds, want %d", kind, err, len(clock.Slept()), want)
 		}
 	}
 }

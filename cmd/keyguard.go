@@ -12,6 +12,7 @@ import (
 	"weed/cmd/internal/node"
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/shell"
 )
@@ -70,7 +71,7 @@ func (g *keyGuard) proofOf(ctx context.Context, address string) *trust.Trust {
 		return nil
 	}
 	strict := trust.New(g.known.Trust.Secret(), trust.Required)
-	conn, err := strict.Dial(ctx, &net.Dialer{Timeout: findPatience}, address, trust.HTTP)
+	conn, err := strict.Dial(ctx, &net.Dialer{Timeout: pause.Limit}, address, trust.HTTP)
 	if err != nil {
 		return nil
 	}

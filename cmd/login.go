@@ -14,6 +14,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/internal/ops/seaweed"
+	"weed/internal/task/pause"
 )
 
 // The variables with the key of a user, for tools. Those of AWS are not taken for masters: they may hold a key for another service,
@@ -41,7 +42,7 @@ func (f *loginFlags) register(flags *pflag.FlagSet) {
 
 // config returns the settings of a client for these masters.
 func (f *loginFlags) config(masters []string) (cfg client.Config, err error) {
-	cfg = client.Config{Masters: masters, AccessKey: os.Getenv(accessKeyVariable), SecretKey: os.Getenv(secretKeyVariable)}
+	cfg = client.Config{Masters: masters, DialTimeout: pause.Limit, AccessKey: os.Getenv(accessKeyVariable), SecretKey: os.Getenv(secretKeyVariable)}
 	if (cfg.AccessKey == "") != (cfg.SecretKey == "") {
 		return cfg, errors.New(accessKeyVariable + " and " + secretKeyVariable + " go together: one is missing")
 	}

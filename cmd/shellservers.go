@@ -17,12 +17,13 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/local"
 	"weed/cmd/internal/node"
+	"weed/internal/task/pause"
 	"weed/internal/text/suggest"
 	"weed/internal/wire"
 	"weed/shell"
 )
 
-// findPatience is how long the shell waits for one answer while it looks for a filer or a gateway.
+// findPatience is how long the shell waits for a connection to a filer or a gateway, before it tries the next.
 const findPatience = 2 * time.Second
 
 var errNoFront = errors.New("no S3 gateway or filer of this store can be reached: start weed server with -s3, or name one with -s3=host:port")
@@ -63,7 +64,7 @@ func (s *shellServers) withShell(cmd *cobra.Command, masters string, login *logi
 
 // overview returns what the masters know, and nothing if they do not say.
 func (s *shellServers) overview(ctx context.Context) *wire.Overview {
-	ctx, cancel := context.WithTimeout(ctx, findPatience)
+	ctx, cancel := context.WithTimeout(ctx, pause.Limit)
 	defer cancel()
 	o, err := s.masters.Overview(ctx)
 	s.noMaster.Store(errors.As(err, new(*client.NoMasterError)))

@@ -28,6 +28,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
 	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 // Backend is what a filer and an S3 gateway both work with: chunks, tree, rules and buckets, and their background work. It has no port.
@@ -58,7 +59,7 @@ func NewBackend(cfg Config, deps Deps) (_ *Backend, err error) {
 	guard.Register(deps.Registry)
 	b := &Backend{cfg: cfg, deps: deps}
 	forReads := client.Config{Masters: cfg.Masters, DataCenter: cfg.DataCenter, Local: cfg.Local, Trust: guard.Peers(),
-		Store: identity.Sender(guard.Pin, deps.Store)}
+		Store: identity.Sender(guard.Pin, deps.Store), DialTimeout: pause.Limit} // a request with another way leaves a silent server by itself
 	forUploads := forReads
 	forReads.MaxGetBytes, forUploads.RetryWait = httpapi.SmallReadBytes, -1
 	forReads.DetachDownloads = true // a client may pause its download for hours. MaxConns and the limit on reading ahead bound the downloads

@@ -2,11 +2,13 @@ package raftstore
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"weed/internal/task/pause"
@@ -32,6 +34,8 @@ type attendance struct {
 	stuck    atomic.Bool   // this server makes no progress
 	caughtUp atomic.Bool   // this server has the log that the leader had a moment ago
 	brake    brake
+	// majorityIsDown says that too many voters for an election have refused their connections in the last round.
+	majorityIsDown atomic.Bool
 
 	mu       sync.Mutex
 	absent   map[string]absence
@@ -114,6 +118,7 @@ func (a *attendance) callRoll(ctx context.Context) {
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	var refusals []string
+	down := 0
 	heard, absent := map[string]admitReply{}, map[string]string{}
 	for _, id := range own.Members {
 		// There may be many servers that never vote. They do not ask each other.
@@ -126,6 +131,9 @@ func (a *attendance) callRoll(ctx context.Context) {
 			defer mu.Unlock()
 			switch {
 			case err != nil:
+				if errors.Is(err, syscall.ECONNREFUSED) && slices.Contains(voters, id) {
+					down++
+				}
 				if absent[id] = ReasonSilent; !isNetworkError(err) {
 					refusals = append(refusals, err.Error())
 				}
@@ -146,6 +154,7 @@ func (a *attendance) callRoll(ctx context.Context) {
 		})
 	}
 	calls.Wait()
+	a.majorityIsDown.Store(len(voters)-down <= len(voters)/2)
 	a.store.messenger.closeIdle(heard)
 	a.heard, a.refusals = heard, refusals
 	a.mu.Lock()

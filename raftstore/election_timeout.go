@@ -23,6 +23,7 @@ import (
 type electionTimer struct {
 	part
 	heartbeat func(raft.RPC) // Raft's handler of heartbeats
+	doublings uint64         // see stretch
 }
 
 // patience is how long a follower waits for word of the leader before it stands for election: at least
@@ -42,6 +43,7 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	patience, heard := e.patience(), time.Time{}
+	ledTerm := e.store.Term()
 	for {
 		select {
 		case <-ctx.Done():
@@ -51,6 +53,10 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 		term := e.store.Term()
 		leader, led := e.store.Leader()
 		role := e.store.raft.State()
+		if led {
+			ledTerm = term
+		}
+		e.stretch(term - ledTerm)
 		if !led || role != raft.Follower && role != raft.Candidate {
 			timer.Reset(time.Until(pause.NextTick(time.Now(), e.tick())))
 			continue
@@ -68,6 +74,25 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 			e.look()
 		}
 		timer.Reset(again)
+	}
+}
+
+// An election needs several syncs, one after the other. On an overloaded machine they take longer than the timeout, and every election
+// would be given up just before it is won. So the timeouts double with each election after the first quickElections, mostDoublings times.
+const quickElections, mostDoublings = 2, 3
+
+// stretch sets the timeouts for the number of elections that have begun since a leader was known. Longer timeouts never break a lease.
+func (e *electionTimer) stretch(elections uint64) {
+	doublings := min(max(elections, quickElections)-quickElections, mostDoublings)
+	if doublings == e.doublings {
+		return
+	}
+	e.doublings = doublings
+	rc := e.store.raft.ReloadableConfig()
+	rc.HeartbeatTimeout = e.cfg.Timeouts.Heartbeat<<doublings + time.Millisecond
+	rc.ElectionTimeout = e.cfg.Timeouts.Election<<doublings + time.Millisecond
+	if err := e.store.raft.ReloadConfig(rc); err != nil {
+		e.logger.Warn("raft: the timeouts of elections were not changed", "error", err)
 	}
 }
 

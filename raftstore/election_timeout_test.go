@@ -3,6 +3,7 @@ package raftstore
 import (
 	"cmp"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -121,5 +122,34 @@ func TestRestartedServerHonoursTheLease(t *testing.T) {
 		if took := time.Since(began); took < again.Lease() {
 			t.Errorf("it has voted after %v, the lease is %v", took, again.Lease())
 		}
+	})
+}
+
+func TestElectionOutlastsSlowSyncs(t *testing.T) {
+	t.Parallel()
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		var slow atomic.Bool
+		defer slow.Store(false)
+		for _, n := range ns {
+			n.adapt = func(c *Config) {
+				c.Timeouts = Timeouts{Heartbeat: time.Second}
+				c.Fault = func(write bool) error {
+					if write && slow.Load() {
+						time.Sleep(800 * time.Millisecond)
+					}
+					return nil
+				}
+			}
+		}
+		ns.start()
+		ns.propose(t, "a")
+		ns.agree(t, []string{"a"})
+		ns.voters(t, ns.ids())
+		leader := ns.leader(t)
+		slow.Store(true)
+		leader.network.isolate(leader.id, true)
+		began := time.Now()
+		ns.without(leader).propose(t, "b")
+		t.Logf("a commit after %v", time.Since(began))
 	})
 }

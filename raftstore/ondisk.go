@@ -79,6 +79,7 @@ type onDisk struct {
 	reserve *reserve.File
 
 	applied   atomic.Uint64 // the index of the last command that the machine has got
+	refused   atomic.Uint64 // the index of the last command for which it has returned an error
 	received  atomic.Uint64 // bytes of all transfers to this server
 	receiving sync.Mutex    // held during a transfer to this server
 	saving    sync.Mutex    // held while a checkpoint is recorded
@@ -160,6 +161,7 @@ func (o *onDisk) configure(rc *raft.Config) {
 func (o *onDisk) Apply(entry *raft.Log) any {
 	defer o.applied.Store(entry.Index)
 	if err := o.callMachine(func() error { return o.machine.Apply(entry.Data) }); err != nil {
+		o.refused.Store(entry.Index)
 		return err
 	}
 	return nil

@@ -51,7 +51,7 @@ func (e *Env) linkToGateway(ctx context.Context) (*gatewayLink, error) {
 	connection := &http.Transport{DisableKeepAlives: true, TLSClientConfig: e.shell.tls} // and no proxy: it is a server of this cluster
 	if base == "http://"+e.shell.gateway {                                               // a URL is taken as it is: a proxy may stand there
 		connection.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
-			return e.shell.trust.Dial(ctx, &net.Dialer{Timeout: newKeyPatience}, address, trust.HTTP)
+			return e.shell.trust.Dial(ctx, &net.Dialer{Timeout: pause.Limit}, address, trust.HTTP)
 		}
 	}
 	link := &gatewayLink{env: e, connection: connection, keys: keys}

@@ -88,7 +88,7 @@ func New(cfg Config) (*Server, error) {
 	s.images = imaging.NewWorkers()
 	s.metrics = newMetrics(s)
 	// A reader may pause for hours. Each reader holds one download at most, in place of a file, so MaxConns bounds the downloads.
-	forPeers := client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers(), Store: s.pin.Send, DetachDownloads: true}
+	forPeers := client.Config{Masters: cfg.Masters, Trust: cfg.Guard.Peers(), Store: s.pin.Send, DetachDownloads: true, DialTimeout: pause.Limit}
 	forProxy := forPeers
 	forProxy.DataCenter = cfg.DataCenter
 	peers, err := client.New(forPeers)

@@ -33,6 +33,7 @@ jobs:
           - cluster
           - failover
           - chaos
+          - busy
           - chaos-disks
           - sweep
           - simulators

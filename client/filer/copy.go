@@ -268,7 +268,7 @@ func (k *copying) copyFile(ctx context.Context, j job) {
 		if keyless && needsKey(err) && k.c.key.Load() != nil { // which is there now
 			continue
 		}
-		if !errors.Is(err, client.ErrUnavailable) || try == copyTries || !pause(ctx, err) {
+		if !errors.Is(err, client.ErrUnavailable) || try == copyTries || !awaitRetry(ctx, err) {
 			break
 		}
 	}
@@ -297,8 +297,8 @@ func (k *copying) put(ctx context.Context, j job, file *os.File, counted *int64)
 	return err
 }
 
-// pause waits as long as a filer asks, and reports whether ctx goes on.
-func pause(ctx context.Context, err error) bool {
+// awaitRetry waits as long as a filer asks, and reports whether ctx goes on.
+func awaitRetry(ctx context.Context, err error) bool {
 	wait := copyRetryWait
 	var s *client.StatusError
 	if errors.As(err, &s) && s.RetryAfter > 0 {

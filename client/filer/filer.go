@@ -17,6 +17,7 @@ import (
 
 	"weed/client"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -76,7 +77,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	conns := &http.Transport{
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return cfg.Trust.Dial(ctx, &net.Dialer{Timeout: 3 * time.Second}, address, trust.HTTP)
+			return cfg.Trust.Dial(ctx, &net.Dialer{Timeout: pause.Limit}, address, trust.HTTP)
 		},
 		TLSClientConfig:       cfg.TLS,
 		MaxConnsPerHost:       cfg.MaxConns,

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/klauspost/reedsolomon"
 	"golang.org/x/sync/semaphore"
@@ -13,6 +14,15 @@ import (
 
 // ErrLost says that too few shards can be read to compute a range. They may come back.
 var ErrLost = errors.New("too few shards can be read")
+
+// ErrLate says that a holder has not responded in time. Beside ErrLost, it says that the late holders would be enough.
+var ErrLate = errors.New("is late")
+
+// A Waiter is a Network that gives up early on a late holder, and can also wait longer.
+type Waiter interface {
+	// Longer returns the network for the next attempt of a read that first failed at a time, or nil if the read has waited long enough.
+	Longer(failed time.Time) Network
+}
 
 // A Network reads shards from the servers that hold them.
 type Network interface {
@@ -62,7 +72,7 @@ func (r *Reader) ReadLog(p []byte, offset int64) (read int, err error) {
 		switch err := r.ReadShard(number, p[read:][:n], offset); {
 		case err == nil:
 			read, offset = read+int(n), offset+n
-		case n <= inBlock:
+		case n <= inBlock, errors.Is(err, ErrLate):
 			return read, err
 		default:
 			most = max(n/2, inBlock)
@@ -73,11 +83,29 @@ func (r *Reader) ReadLog(p []byte, offset int64) (read int, err error) {
 
 // ReadShard fills p, of at most ChunkBytes, from a shard's holder, or else computes it from the others. The error is ErrLost.
 func (r *Reader) ReadShard(number int, p []byte, offset int64) error {
+	err := r.fetchOrCompute(number, p, offset)
+	waiter, waits := r.Network.(Waiter)
+	if err == nil || !waits {
+		return err
+	}
+	for failed, again := time.Now(), *r; errors.Is(err, ErrLate); {
+		if again.Network = waiter.Longer(failed); again.Network == nil {
+			break
+		}
+		err = again.fetchOrCompute(number, p, offset)
+	}
+	return err
+}
+
+func (r *Reader) fetchOrCompute(number int, p []byte, offset int64) error {
 	failed := r.Fetch(number, p, offset)
 	if failed == nil {
 		return nil
 	}
 	if err := r.Compute(number, p, offset); err != nil {
+		if errors.Is(failed, ErrLate) {
+			return fmt.Errorf("%w; shard %d: %w", err, number, failed)
+		}
 		return fmt.Errorf("%w; shard %d: %v", err, number, failed) // not wrapped: a holder's damage is not the caller's damage
 	}
 	return nil
@@ -107,14 +135,21 @@ func (r *Reader) Compute(number int, p []byte, offset int64) error {
 	}
 	rows, release := r.takeRows(len(p))
 	defer release()
-	parts, found, reasons := make([][]byte, r.Shards()), 0, ""
+	parts, found, late, reasons := make([][]byte, r.Shards()), 0, 0, ""
 	for others := r.cheapestFirst(number, offset); found < r.Data; {
 		if len(others) < r.Data-found {
-			return fmt.Errorf("volume %d: %w: %s needs %d of its %d%s", r.Volume, ErrLost, r.Scheme, r.Data, r.Shards(), reasons)
+			err := fmt.Errorf("volume %d: %w: %s needs %d of its %d%s", r.Volume, ErrLost, r.Scheme, r.Data, r.Shards(), reasons)
+			if found+late+len(others) >= r.Data {
+				err = fmt.Errorf("%w; a holder that is needed %w", err, ErrLate)
+			}
+			return err
 		}
 		asked := others[:r.Data-found]
 		others = others[len(asked):]
 		for i, err := range r.fetchAll(asked, rows, offset) {
+			if errors.Is(err, ErrLate) {
+				late++
+			}
 			if err != nil {
 				reasons += fmt.Sprintf("; shard %d: %s", asked[i], strings.TrimSpace(err.Error()))
 				continue

@@ -12,6 +12,7 @@ const (
 	RefusedVolumeFull Refusal = "volume-full"     // a put has to go to another volume
 	RefusedSlowDown   Refusal = "slow-down"       // an assign has to wait until erasure coding has freed space
 	RefusedShardsLost Refusal = "shards-lost"     // too few shards of a blob can be read
+	RefusedLate       Refusal = "servers-late"    // the request needs servers that are slow or stand still, and are not known to be down
 	RefusedNoEntry    Refusal = "no-entry"        // a filer has no file, directory or object at the path
 	RefusedNoRoute    Refusal = "no-route"        // a master does not know the path
 	RefusedNoSecret   Refusal = "needs-secret"    // the server is closed, and the route is for holders of the secret
@@ -26,3 +27,6 @@ const (
 
 	RefusedOtherColumn Refusal = "other-column" // the server does not have the column in the request's epoch
 )
+
+// LateText is the message of all servers for the cause of RefusedLate.
+const LateText = "servers that this request needs are too slow or stand still: try again, and check the load of their machines and the network"

@@ -2,11 +2,14 @@ package keyring
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"weed/client"
 	"weed/internal/security/auth"
+	"weed/internal/task/pause"
 )
 
 // OnDemand is a Ring that asks the masters only while clients log in. It is for masters and volume servers, of which there may be
@@ -16,6 +19,7 @@ type OnDemand struct {
 	mu    sync.Mutex                // is held while the masters are asked
 	tried atomic.Pointer[time.Time] // when the last question ended
 	heard atomic.Pointer[time.Time] // when the last answer came
+	late  atomic.Bool               // the last question has timed out
 }
 
 // trustedFor is how long the last answer counts while no master answers. It may be days old, and a key was deleted since.
@@ -39,8 +43,16 @@ func (d *OnDemand) current() bool {
 	case age >= every && d.mu.TryLock(): // under load one request asks, and the others go on
 		d.ask()
 	}
-	return time.Since(*d.heard.Load()) < trustedFor
+	// Without a recent response, masters that are only slow are the last way.
+	for began := time.Now(); !d.isTrusted() && d.late.Load() && time.Since(began) < pause.Limit; {
+		time.Sleep(every)
+		d.mu.Lock()
+		d.ask()
+	}
+	return d.isTrusted()
 }
+
+func (d *OnDemand) isTrusted() bool { return time.Since(*d.heard.Load()) < trustedFor }
 
 // ask is called with d.mu, and unlocks it.
 func (d *OnDemand) ask() {
@@ -53,6 +65,7 @@ func (d *OnDemand) ask() {
 	if err == nil {
 		d.heard.Store(&now)
 	}
+	d.late.Store(errors.Is(err, client.ErrLate) || errors.Is(err, context.DeadlineExceeded))
 	d.tried.Store(&now)
 }
 

@@ -120,6 +120,9 @@ func faultParts() []*part {
 				stripes*_long_linux restore_loss_linux clock_long`).with("-parallel=2 " + budget).withNewSeed(),
 		},
 	}, {
+		name: "busy", about: "S3 traffic without retries, while processes stand still or starve",
+		steps: []*step{processes("one directory, eight disks and three machines", long, "busy*").with("-chaos.minutes=" + cmp.Or(os.Getenv("CHAOS_MINUTES"), "1")).withNewSeed()},
+	}, {
 		name: "chaos-disks", about: "each fault on the disk of each role; needs an idle machine", tools: "cluster-tools",
 		steps: []*step{processes("three machines on loop devices", long, "machines_disks_linux").withNewSeed()},
 	}, {

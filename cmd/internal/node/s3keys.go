@@ -14,6 +14,7 @@ import (
 	"weed/filer"
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/s3"
 	"weed/s3/access"
 	"weed/s3/keyring"
@@ -47,7 +48,7 @@ func (k *gatewayKeys) rights() filer.Keys {
 	return nil
 }
 
-// masterPatience is how long a gateway waits for a master that stands still before it asks another one for keys.
+// masterPatience is how long a master or a volume server waits for a master that stands still before it asks another one for keys.
 const masterPatience = 2 * time.Second
 
 // openKeys makes no connection yet. shared says that other gateways may serve the same buckets.
@@ -62,7 +63,7 @@ func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*ga
 	}
 	// The masters of an open store want the secret for changes of keys, too.
 	proof := cmp.Or(g.trust, trust.New(s, trust.Optional))
-	if k.client, err = client.New(client.Config{Masters: g.masters, IOTimeout: masterPatience, Trust: proof, Store: g.cfg.Guard.Store().Send}); err != nil {
+	if k.client, err = client.New(client.Config{Masters: g.masters, DialTimeout: pause.Limit, Trust: proof, Store: g.cfg.Guard.Store().Send}); err != nil {
 		return nil, err
 	}
 	cfg := keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Own: g.keys, Logger: logger}

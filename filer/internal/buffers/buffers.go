@@ -6,9 +6,10 @@ import (
 	"math/bits"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"weed/internal/task/pause"
 )
 
 // ErrBusy says that there was no memory for a transfer in time.
@@ -21,7 +22,8 @@ const (
 	// WindowsBytes is the memory of all windows: enough for 2,048 large uploads.
 	WindowsBytes = 128 << 20
 	// MaxWait is how long a request waits for memory before it gets ErrBusy.
-	MaxWait = 10 * time.Second
+	// The memory may belong to requests that wait for a slow server.
+	MaxWait = pause.Limit
 )
 
 // Pool is a bounded amount of memory. Requests wait for it in order. A request must not wait while it holds a buffer that only it can return.

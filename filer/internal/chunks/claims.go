@@ -206,9 +206,16 @@ func (c *claims) fillLocked(at Placement, avoid blob.VolumeID) *fill {
 	f := &fill{done: make(chan struct{}), began: time.Now()}
 	c.fills[at] = f
 	c.cleaner.group.Go(func() {
-		ctx, cancel := context.WithTimeout(c.cleaner.life, 30*time.Second)
+		ctx, cancel := context.WithTimeout(c.cleaner.life, pause.Limit)
 		defer cancel()
 		f.claim, f.err = c.make(ctx, at, avoid)
+		if errors.Is(f.err, store.ErrUnavailable) && !at.Stripes {
+			// A change of leader may have left the outcome open. That claim is being released, and this one has other fids.
+			f.claim, f.err = c.make(ctx, at, avoid)
+		}
+		if errors.Is(f.err, context.DeadlineExceeded) {
+			f.err = fmt.Errorf("%w: the masters or the metadata are %w: %v", client.ErrUnavailable, client.ErrLate, f.err)
+		}
 		c.mu.Lock()
 		delete(c.fills, at)
 		if f.err == nil {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"weed/filer/store"
 	"weed/internal/meta/kv/raw"
+	"weed/internal/task/pause"
 )
 
 // Marks are the name-value pairs that are stored with each chunk, to identify its owner.
@@ -45,7 +45,7 @@ func (s *Store) LoadNamespace(ctx context.Context) error {
 
 // Namespace reads the namespace id from a store, and creates the id if it is missing.
 func Namespace(ctx context.Context, s store.Store) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, pause.Limit)
 	defer cancel()
 	id, version, err := s.Setting(ctx, raw.SettingID)
 	if err == nil && version == 0 {

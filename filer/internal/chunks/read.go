@@ -60,7 +60,8 @@ type piece struct {
 	chunk         *codec.Chunk
 	offset        int64 // within the blob
 	length        int64
-	interruptions int // responses that have broken off since the last bytes
+	interruptions int  // responses that have broken off since the last bytes
+	stalled       bool // the last of them has timed out
 }
 
 // byteRange returns the Range header for a piece, "" for a whole blob.
@@ -176,7 +177,9 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 		var n int64
 		var err error
 		if r.now == nil {
-			r.now, err = r.owner.openPiece(r.ctx, *p)
+			if r.now, err = r.owner.openPiece(r.ctx, *p); errors.Is(err, client.ErrLate) {
+				return 0, err // it has waited as long as a request may
+			}
 		} else {
 			n, err = take(r.now, p.length)
 			p.offset += n
@@ -184,7 +187,7 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			if n > 0 {
 				p.interruptions = 0
 			} else if err != nil {
-				p.interruptions++
+				p.interruptions, p.stalled = p.interruptions+1, errors.Is(err, client.ErrLate)
 			}
 		}
 		if err != nil && p.length > 0 {

@@ -17,6 +17,7 @@ import (
 	"weed/internal/meta/capability"
 	"weed/internal/task/lanes"
 	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 )
 
 // ErrMismatch says that a blob is not what its entry describes.
@@ -72,7 +73,7 @@ func New(cfg Config) *Store {
 	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers(),
 		aheads: semaphore.NewWeighted(maxAheadOfAll * chunkWeight), stripes: newStripeMemory(cfg.Buffers), stallTime: stallTime,
 		computing: buffers.New(max(cfg.Buffers.Total()/4, leastComputeBytes)), suspects: make(chan suspect, maxSuspects),
-		late: lateServers{after: lateAfter, tried: map[string]time.Time{}}}
+		late: lateServers{after: lateAfter, limit: pause.Limit, tried: map[string]time.Time{}}}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.drops = newDropper(s)
 	s.cleaner = newCleaner(s.life, cfg.Store, cfg.Log, s.drops.poke)

@@ -2,6 +2,7 @@ package chunks
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -12,6 +13,7 @@ import (
 	"net/http/httptest"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,6 +46,9 @@ const firstColumn = 101
 type setCluster struct {
 	plain *fakecluster.Cluster
 	set   wire.SetLocation
+
+	stopped sync.Map     // by address: a channel that is closed when the server resumes
+	held    atomic.Int32 // requests for fragments that such servers have got
 
 	mu        sync.Mutex
 	key       blob.Key
@@ -133,7 +138,22 @@ func (c *setCluster) master(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// stop lets the servers of some columns respond to nothing, not even to probes, until resume is called.
+func (c *setCluster) stop(t *testing.T, positions ...int) (resume func()) {
+	running, resume := context.WithCancel(t.Context())
+	for _, i := range positions {
+		c.stopped.Store(c.set.Columns[i].URL, running.Done())
+	}
+	return resume
+}
+
 func (c *setCluster) column(w http.ResponseWriter, r *http.Request) {
+	if resumed, ok := c.stopped.Load(r.Host); ok {
+		if r.URL.Path != "/healthz" {
+			c.held.Add(1)
+		}
+		<-resumed.(<-chan struct{})
+	}
 	body, cut := io.ReadAll(r.Body)
 	at, err := blob.ParsePath(r.URL.Path)
 	c.mu.Lock()

@@ -23,14 +23,14 @@ const (
 )
 
 // compute returns a piece of a fragment that its column has failed to give. Only that fragment is kept in memory. The read gets the rest of
-// the stripe from the page caches of its servers. Errors: stripe.ErrTooFew, and client.ErrNotFound for a stripe that is gone.
-func (s *Store) compute(ctx context.Context, p piece, set *wire.SetLocation, failure error) (source, error) {
+// the stripe from the page caches of its servers. Errors: stripe.ErrTooFew, client.ErrLate, and client.ErrNotFound for a stripe that is gone.
+func (s *Store) compute(ctx context.Context, p piece, set *wire.SetLocation, failure error, end time.Time) (source, error) {
 	l, position := p.chunk.Stripe(), int(p.chunk.Fragment.Position)
 	buf, err := s.computing.Get(ctx, (l.StreamBytes()/computeClassBytes+1)*computeClassBytes)
 	if err != nil {
 		return nil, err
 	}
-	from := &siblings{owner: s, set: set, layout: l, fid: p.chunk.FID, failures: make([]error, l.Shards())}
+	from := &siblings{owner: s, set: set, layout: l, fid: p.chunk.FID, end: end, failures: make([]error, l.Shards())}
 	from.failures[position] = failure
 	for {
 		data, err := from.compute(ctx, position, buf)
@@ -54,6 +54,7 @@ type siblings struct {
 	layout   stripe.Layout
 	fid      blob.FileID // of the fragment to compute
 	failures []error     // by position
+	end      time.Time   // of the wait for late columns
 }
 
 type siblingResponse struct {
@@ -95,15 +96,30 @@ func (b *siblings) compute(ctx context.Context, position int, buf []byte) ([]byt
 }
 
 // open returns the responses of k siblings, or of all that respond. It asks a further sibling for each that fails, and all when one is late.
-// If the fragment's own column was only late, it is asked too. Its response ends the wait, because a sibling may hang.
+//
+// When the prompt siblings are too few, it waits for all late columns at once, because any of them may hang for good. The fragment's own
+// column may be among them, and its response ends the wait.
 func (b *siblings) open(ctx context.Context) (open []siblingResponse) {
 	untried, responses, inFlight := b.candidates(), make(chan siblingResponse), 0
-	late := time.NewTimer(b.owner.late.after)
-	defer late.Stop()
-	for wanted := b.layout.Data; len(open) < b.layout.Data && inFlight+len(untried) > 0; {
+	awaited := make([]bool, len(b.failures))
+	late, limit := time.After(b.owner.late.after), time.After(time.Until(b.end))
+	for wanted := b.layout.Data; len(open) < b.layout.Data; {
 		for ; len(open)+inFlight < wanted && len(untried) > 0; untried = untried[1:] {
 			inFlight++
-			go b.request(ctx, untried[0], responses)
+			go b.request(ctx, untried[0], client.FragmentOptions{}, responses)
+		}
+		if len(open)+inFlight < wanted && b.maySuffice() {
+			wanted = b.layout.Shards()
+			for i, failure := range b.failures {
+				if errors.Is(failure, client.ErrLate) && !awaited[i] {
+					awaited[i] = true
+					inFlight++
+					go b.request(ctx, i, client.FragmentOptions{Patient: true}, responses)
+				}
+			}
+		}
+		if inFlight == 0 {
+			break
 		}
 		select {
 		case r := <-responses:
@@ -115,16 +131,26 @@ func (b *siblings) open(ctx context.Context) (open []siblingResponse) {
 			if b.failures[r.position] = r.err; r.err == nil {
 				open = append(open, r)
 			}
-		case <-late.C:
+		case <-late:
 			wanted = b.layout.Shards()
-			if own := int(b.fid.Volume - b.layout.First); errors.Is(b.failures[own], client.ErrLate) {
-				untried = append(untried, own)
-			}
+		case <-limit:
+			return open
 		case <-ctx.Done():
 			return open
 		}
 	}
 	return open
+}
+
+// maySuffice reports whether the fragment can be computed once the late columns respond.
+func (b *siblings) maySuffice() bool {
+	failed := 0
+	for _, failure := range b.failures {
+		if failure != nil && !errors.Is(failure, client.ErrLate) {
+			failed++
+		}
+	}
+	return failed <= b.layout.Parity
 }
 
 // candidates returns the positions that have not failed. Data comes before parity, because the read needs the data anyway.
@@ -142,9 +168,9 @@ func (b *siblings) candidates() []int {
 	return append(prompt, late...)
 }
 
-func (b *siblings) request(ctx context.Context, position int, responses chan<- siblingResponse) {
+func (b *siblings) request(ctx context.Context, position int, opts client.FragmentOptions, responses chan<- siblingResponse) {
 	r := siblingResponse{position: position}
-	r.body, r.header, r.err = b.owner.askColumn(ctx, b.set, b.at(position), client.FragmentOptions{})
+	r.body, r.header, r.err = b.owner.askColumn(ctx, b.set, b.at(position), opts)
 	select {
 	case responses <- r:
 	case <-ctx.Done():
@@ -167,6 +193,9 @@ func (b *siblings) verdict() error {
 	}
 	if absent > b.layout.Parity {
 		return fmt.Errorf("download %s: %w in %d columns of %s", b.fid, client.ErrNotFound, absent, b.layout.Scheme)
+	}
+	if b.maySuffice() {
+		return fmt.Errorf("%w: the columns of %s are %w: %v", client.ErrUnavailable, b.fid, client.ErrLate, other)
 	}
 	return fmt.Errorf("%w for %s: %v", stripe.ErrTooFew, b.fid, other)
 }

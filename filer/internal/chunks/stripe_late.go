@@ -18,6 +18,7 @@ const (
 // lateServers remembers the servers whose last fragment did not come in time. A server with a hung disk still responds to the client's probes.
 type lateServers struct {
 	after time.Duration // lateAfter, but in tests
+	limit time.Duration // pause.Limit, but in tests
 
 	mu    sync.Mutex
 	tried map[string]time.Time // by address

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -58,13 +59,16 @@ func (m *stripeMemory) classFor(s erasure.Scheme, want, chunkBytes int64) stripe
 	return c
 }
 
+// stripeMemoryWait is how long an upload waits for the memory of a stripe, before it stores ordinary chunks.
+const stripeMemoryWait = 10 * time.Second
+
 // get waits for a buffer for data and parity. The error is that of buffers.Pool.Get.
 func (m *stripeMemory) get(ctx context.Context, s erasure.Scheme, c stripeClass) (*payload, error) {
 	n := c.bufferBytes(s)
 	if !m.available.TryAcquire(n) {
 		m.waiting.Add(1)
 		defer m.waiting.Add(-1)
-		limited, cancel := context.WithTimeout(ctx, buffers.MaxWait)
+		limited, cancel := context.WithTimeout(ctx, stripeMemoryWait)
 		defer cancel()
 		if m.available.Acquire(limited, n) != nil {
 			return nil, cmp.Or(ctx.Err(), buffers.ErrBusy)

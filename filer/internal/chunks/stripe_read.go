@@ -22,12 +22,13 @@ func (s *Store) openFragment(ctx context.Context, p piece) (source, error) {
 	if err != nil {
 		return nil, err
 	}
-	opened, err := s.openOrCompute(ctx, p, set)
+	end := time.Now().Add(s.late.limit)
+	opened, err := s.openOrCompute(ctx, p, set, end)
 	if errors.Is(err, stripe.ErrTooFew) && pause.For(ctx, lostWait) {
 		if later, lookupErr := setOf(ctx, p, s.cfg.Client.Columns().Relocate); lookupErr == nil {
 			set = later
 		}
-		opened, err = s.openOrCompute(ctx, p, set)
+		opened, err = s.openOrCompute(ctx, p, set, end)
 	}
 	if errors.Is(err, stripe.ErrTooFew) {
 		s.lost.add(p.chunk.FID)
@@ -51,18 +52,22 @@ func setOf(ctx context.Context, p piece, locate func(context.Context, blob.Volum
 	return set, nil
 }
 
-func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocation) (source, error) {
+// openOrCompute waits until end for late columns, if the others are too few.
+func (s *Store) openOrCompute(ctx context.Context, p piece, set *wire.SetLocation, end time.Time) (source, error) {
 	direct, failure := s.openUnlessLate(ctx, p, set)
 	if failure == nil || set == nil || ctx.Err() != nil {
 		return direct, failure
 	}
-	computed, err := s.compute(ctx, p, set, failure)
-	if err != nil && errors.Is(failure, client.ErrLate) { // the column was only slow, or is the last way
-		if direct, failure = s.openInColumn(ctx, p, set, 0); failure == nil {
-			return direct, nil
-		}
+	computed, err := s.compute(ctx, p, set, failure, end)
+	if err == nil || !errors.Is(failure, client.ErrLate) || time.Until(end) <= 0 {
+		return computed, err
 	}
-	return computed, err
+	// The column was only slow, or is the last way.
+	direct, failure = s.openInColumn(ctx, p, set, client.FragmentOptions{Patient: true, Timeout: max(time.Until(end), lateAfter)})
+	if failure == nil || errors.Is(failure, client.ErrLate) {
+		return direct, failure
+	}
+	return s.compute(ctx, p, set, failure, end)
 }
 
 // openUnlessLate reads a piece from its column, or fails with client.ErrLate.
@@ -73,19 +78,20 @@ func (s *Store) openUnlessLate(ctx context.Context, p piece, set *wire.SetLocati
 	host := set.Columns[p.chunk.Fragment.Position].URL
 	timeout, avoided := s.late.patience(set, host)
 	switch {
-	case p.interruptions >= mostInterruptions:
+	case p.interruptions >= mostInterruptions && !p.stalled:
 		return nil, fmt.Errorf("%w: the responses of %s break off", client.ErrUnavailable, host)
-	case avoided:
+	case avoided, p.interruptions >= mostInterruptions:
 		return nil, fmt.Errorf("%w: %s is %w", client.ErrUnavailable, host, client.ErrLate)
 	}
-	return s.openInColumn(ctx, p, set, timeout)
+	return s.openInColumn(ctx, p, set, client.FragmentOptions{Timeout: timeout})
 }
 
 // mostInterruptions is how many responses for a piece may break off before its column is avoided. A client that pauses also causes them.
 const mostInterruptions = 2
 
-func (s *Store) openInColumn(ctx context.Context, p piece, set *wire.SetLocation, timeout time.Duration) (source, error) {
-	d, _, err := s.askColumn(ctx, set, p.chunk.FID, client.FragmentOptions{Range: p.byteRange(), Timeout: timeout})
+func (s *Store) openInColumn(ctx context.Context, p piece, set *wire.SetLocation, opts client.FragmentOptions) (source, error) {
+	opts.Range = p.byteRange()
+	d, _, err := s.askColumn(ctx, set, p.chunk.FID, opts)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"time"
+
 	"golang.org/x/sync/semaphore"
 
 	"weed/client"
@@ -12,6 +15,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/erasure"
 	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -69,7 +73,8 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 	if err := s.claims.pace.wait(ctx, len(data)); err != nil {
 		return codec.Chunk{}, slot{}, err
 	}
-	for attempt, filled := 0, 0; attempt < uploadAttempts; {
+	began := time.Now()
+	for attempt, filled := 0, 0; attempt < uploadAttempts || s.awaitVolumes(ctx, last, began); {
 		taken, err := s.claims.take(ctx, at, len(data), avoid)
 		if err != nil {
 			if last != nil && ctx.Err() == nil {
@@ -80,7 +85,7 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 		var done client.UploadResult
 		if attempt < uploadAttempts-1 {
 			done, err = s.cfg.Uploads.UploadNew(ctx, at.options(s.cfg.Near), taken.claim.host, taken.fid.String(), &b)
-		} else { // the last attempt waits for the volume
+		} else { // the last attempts wait for the volume
 			done, err = s.cfg.Uploads.UploadTo(ctx, taken.claim.host, taken.fid.String(), &b)
 		}
 		if err == nil && done.Size != int64(len(data)) {
@@ -115,6 +120,17 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 		}
 	}
 	return codec.Chunk{}, slot{}, last
+}
+
+// regroupPause is the time between the further attempts of awaitVolumes.
+const regroupPause = 500 * time.Millisecond
+
+// awaitVolumes pauses, and reports whether a chunk gets a further attempt. When servers stall, many volumes refuse writes at once, until their
+// groups are whole again or the masters have noticed. Each attempt has a new fid, so no write is sent twice.
+func (s *Store) awaitVolumes(ctx context.Context, refusal error, began time.Time) bool {
+	status, ok := errors.AsType[*client.StatusError](refusal)
+	passes := ok && !isFilled(refusal) && (status.RetryAfter > 0 || status.Status == http.StatusGatewayTimeout)
+	return passes && time.Since(began) < s.late.limit && pause.For(ctx, regroupPause)
 }
 
 // isFilled reports whether a volume or its disk has no space for a write.

@@ -162,6 +162,7 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: client.ErrTooLarge, Status: http.StatusRequestEntityTooLarge, Text: "the volume servers refuse chunks of this size: choose a smaller maxMB"},
 	{Kind: client.ErrInvalid, Status: http.StatusBadRequest, Text: "the masters do not know such a collection, replication, ttl or dataCenter"},
 	{Kind: trustedtime.ErrUnknown, Status: http.StatusServiceUnavailable, Text: trustedtime.ErrUnknown.Error(), RetryAfterSeconds: 2},
+	{Kind: client.ErrLate, Status: http.StatusServiceUnavailable, Text: wire.LateText, RetryAfterSeconds: 2},
 	{Kind: client.ErrUnavailable, Status: http.StatusServiceUnavailable, Text: "the masters or volume servers for this request do not respond: try again", RetryAfterSeconds: 2},
 	{Kind: context.Canceled, Status: http.StatusServiceUnavailable, Text: "the request was cut off", RetryAfterSeconds: 1},
 	{Kind: context.DeadlineExceeded, Status: http.StatusServiceUnavailable, Text: "this took too long: try again", RetryAfterSeconds: 2},

@@ -2,9 +2,11 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -16,7 +18,8 @@ import (
 )
 
 const (
-	// An operation waits for electionTime after the last leader was lost. Later operations wait for briefTime, so they do not pile up.
+	// An operation waits for electionTime after the last leader was lost, or for pause.Limit if enough members may only be slow.
+	// Later operations wait for briefTime, so they do not pile up.
 	electionTime = 5 * time.Second
 	briefTime    = 500 * time.Millisecond
 	redialTime   = 200 * time.Millisecond
@@ -24,6 +27,8 @@ const (
 	maxAddresses = 32
 	localAddress = "this server"
 )
+
+var errOtherStore = errors.New("it leads the metadata of another store. If that store has replaced this one, restart this server")
 
 // Config says where a Client finds the group.
 type Config struct {
@@ -50,9 +55,9 @@ type members struct {
 	last    atomic.Pointer[peer] // the latest leader
 
 	mu         sync.Mutex
-	peers      map[string]*peer  // by address; nil while there is no connection
-	failures   map[string]string // why there is none
-	untried    map[string]bool   // the addresses that have neither responded nor failed yet
+	peers      map[string]*peer // by address; nil while there is no connection
+	failures   map[string]error // why there is none
+	untried    map[string]bool  // the addresses that have neither responded nor failed yet
 	home       home
 	leaderless time.Time     // since when current is nil
 	changed    chan struct{} // closed when current changes from nil
@@ -67,7 +72,7 @@ type peer struct {
 
 // NewClient returns a client that has begun to connect.
 func NewClient(cfg Config) *Client {
-	c := &Client{members: members{cfg: cfg, peers: map[string]*peer{}, failures: map[string]string{}, untried: map[string]bool{},
+	c := &Client{members: members{cfg: cfg, peers: map[string]*peer{}, failures: map[string]error{}, untried: map[string]bool{},
 		leaderless: time.Now(), changed: make(chan struct{})}}
 	c.answer = c.serve
 	c.life, c.end = context.WithCancel(context.Background())
@@ -107,7 +112,7 @@ func (m *members) connectLocked(address string) {
 		for again := true; again; again = pause.For(m.life, redialTime) {
 			err := m.talkTo(address)
 			m.mu.Lock()
-			m.peers[address], m.failures[address] = nil, err.Error()
+			m.peers[address], m.failures[address] = nil, err
 			delete(m.untried, address)
 			m.chooseLocked()
 			m.mu.Unlock()
@@ -139,7 +144,21 @@ func (m *members) talkTo(address string) error {
 		}
 		return nil
 	}})
+	l.bears = func(silent time.Duration) bool { return m.bears(before, silent) }
 	return l.run()
+}
+
+// bears reports whether to keep the connection to a silent member. p is its last status, or nil.
+func (m *members) bears(p *peer, silent time.Duration) bool {
+	if p != nil && silent >= silence-silenceStep {
+		m.doubt(p) // a step early, so that no change is sent while the connection ends
+	}
+	if silent < silence {
+		return true
+	}
+	// Only this connection can bring the outcome of a change. But with a new leader, a caller that gets an error can go on at once.
+	// Without such a change, a new connection is better: it notices the end of a partition sooner than TCP's retransmissions do.
+	return p != nil && p.link.changes.Load() > 0 && m.current.Load() == nil && silent < pause.Limit
 }
 
 func (m *members) dial(address string) (net.Conn, error) {
@@ -148,9 +167,12 @@ func (m *members) dial(address string) (net.Conn, error) {
 		m.group.Go(func() { m.cfg.Local.Serve(m.life, theirs) })
 		return ours, nil
 	}
-	ctx, cancel := context.WithTimeout(m.life, silence)
+	ctx, cancel := pause.WithTimeout(m.life, 2*silence)
 	defer cancel()
 	conn, err := m.cfg.Dial(ctx, address)
+	if err != nil && pause.TimedOut(ctx) {
+		return nil, os.ErrDeadlineExceeded
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -177,7 +199,7 @@ func (m *members) chooseLocked() {
 		switch {
 		case p == nil || !p.status.Leads:
 		case !m.home.admits(p, m.peers, len(m.untried)):
-			m.failures[p.address] = "it leads the metadata of another store. If that store has replaced this one, restart this server"
+			m.failures[p.address] = errOtherStore
 		case best == nil || p.status.Term > best.status.Term:
 			best = p
 		}
@@ -209,7 +231,7 @@ func (m *members) doubt(p *peer) {
 func (m *members) leader(ctx context.Context, began *time.Time) (*peer, error) {
 	if began.IsZero() {
 		*began = time.Now()
-	} else if time.Since(*began) > electionTime {
+	} else if time.Since(*began) > pause.Limit {
 		return nil, m.noLeader()
 	}
 	for {
@@ -218,21 +240,39 @@ func (m *members) leader(ctx context.Context, began *time.Time) (*peer, error) {
 		}
 		m.mu.Lock()
 		found, changed := m.current.Load() != nil, m.changed
-		wait := max(min(time.Until(m.leaderless.Add(electionTime)), time.Until(began.Add(electionTime))), time.Until(began.Add(briefTime)))
+		patience := m.patienceLocked()
+		wait := max(min(time.Until(m.leaderless.Add(patience)), time.Until(began.Add(patience))), time.Until(began.Add(briefTime)))
 		m.mu.Unlock()
 		if found {
 			continue
 		}
+		if wait <= 0 {
+			return nil, m.noLeader()
+		}
 		select {
 		case <-changed:
-		case <-time.After(wait):
-			return nil, m.noLeader()
+		case <-time.After(min(wait, briefTime)): // members may have gone down meanwhile
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		case <-m.life.Done():
 			return nil, store.ErrClosed
 		}
 	}
+}
+
+// patienceLocked returns how long the group gets to find a leader.
+func (m *members) patienceLocked() time.Duration {
+	running := 0
+	for address := range m.peers {
+		if err := m.failures[address]; address != localAddress && (err == nil || errors.Is(err, os.ErrDeadlineExceeded)) {
+			running++
+		}
+	}
+	// A group that has never had a leader needs all its members.
+	if last := m.last.Load(); running > last.status.Copies/2 && (last.link != nil || running >= last.status.Copies) {
+		return pause.Limit
+	}
+	return electionTime
 }
 
 func (m *members) noLeader() error {

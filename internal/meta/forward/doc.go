@@ -9,7 +9,8 @@
 //
 // # On the wire
 //
-// Both ends send frames (link.go): calls, replies, and a status at regular times. An end that is silent for two seconds counts as gone.
+// Both ends send frames (link.go): calls, replies, and a status at regular times. A client leaves a member that is silent for
+// two seconds, unless a change waits for its reply and no other member leads.
 //
 // Each status names the highest version of the protocol that its sender knows, in bytes that release 0.3.0 sets to zero and ignores. An end uses
 // version 0 until it has heard the other end, and then the highest common version. Each frame names its version, and a reply has that of its call.

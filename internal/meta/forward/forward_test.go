@@ -10,7 +10,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"weed/filer/objects"
 	"weed/filer/objects/objectstest"
@@ -29,6 +32,7 @@ type fakeMember struct {
 	raised  atomic.Bool
 	store   atomic.Uint64
 	after   atomic.Pointer[func()] // runs once, between an operation and its reply
+	resumes atomic.Int64           // until this Unix time it sends no status
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -46,6 +50,7 @@ func (m *fakeMember) Serve(_ context.Context, do func(*Backend) error) error {
 }
 
 func (m *fakeMember) Status() (Status, <-chan struct{}) {
+	time.Sleep(time.Until(time.Unix(m.resumes.Load(), 0)))
 	return Status{Leads: m.term.Load() > 0, Term: m.term.Load(), Copies: 2, Store: m.store.Load(), NamesStore: true}, nil
 }
 
@@ -212,4 +217,47 @@ func TestVersionsThroughAClient(t *testing.T) {
 		t.Errorf("above the quota: %v", err)
 	}
 	objectstest.End(t, disk, s, b, nil)
+}
+
+func TestChangeWaitsForALeaderThatStandsStill(t *testing.T) {
+	for name, c := range map[string]struct {
+		stop, atMost time.Duration
+		nextTerm     uint64
+		want         error
+	}{
+		"it resumes":     {20 * time.Second, 21 * time.Second, 0, nil},
+		"it stays away":  {time.Minute, 31 * time.Second, 0, store.ErrUnavailable},
+		"it is replaced": {time.Minute, 3 * time.Second, 2, store.ErrUnavailable},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newGroup(t)
+			gateway, began := g.client(t), time.Now()
+			g[0].after.Store(new(func() {
+				g[0].resumes.Store(time.Now().Add(c.stop).Unix())
+				g[1].term.Store(c.nextTerm)
+				time.Sleep(c.stop)
+			}))
+			// A second try would end with ErrConflict.
+			if _, err := gateway.SetSetting(t.Context(), "name", 0, []byte("value")); !errors.Is(err, c.want) || time.Since(began) > c.atMost {
+				t.Errorf("%s: %v after %v", name, err, time.Since(began))
+			}
+		})
+	}
+}
+
+func TestOnlyMembersThatRunGetTimeForASlowElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t)
+		g[0].term.Store(0)
+		time.AfterFunc(20*time.Second, func() { g[1].term.Store(2) })
+		if err := g.client(t).Ping(t.Context()); err != nil {
+			t.Error(err)
+		}
+		began := time.Now()
+		refused := NewClient(Config{Peers: []string{"0", "1"}, Dial: func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }})
+		defer refused.Close()
+		if err := refused.Ping(t.Context()); !errors.Is(err, store.ErrUnavailable) || time.Since(began) > electionTime {
+			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -35,6 +36,8 @@ const (
 	statusEvery = 400 * time.Millisecond
 	// silence is longer than an election's timeout, so a busy leader loses its office before it loses its connections.
 	silence = 2 * time.Second
+	// Silence is counted in steps. A pause of this process then counts as one step, and is not blamed on the other end.
+	silenceStep = silence / 4
 	// writeTime is how long a write may wait for an end that sends its status but reads nothing.
 	writeTime   = 30 * time.Second
 	bufferBytes = 64 << 10
@@ -75,6 +78,8 @@ type end struct {
 	// status returns the own status, and a channel that is closed when it should be sent again early.
 	status func(version) (payload []byte, changed <-chan struct{})
 	hear   func(v version, status []byte) error
+	// bears reports whether the link goes on after so much silence.
+	bears func(silent time.Duration) bool
 }
 
 // link is a connection on which each end may call the other.
@@ -89,6 +94,7 @@ type link struct {
 	group   sync.WaitGroup
 	theirs  atomic.Pointer[abilities] // nil until the first status
 	met     chan struct{}             // gets one token, when theirs is first set
+	changes atomic.Int32              // calls in flight that can't be repeated
 
 	mu      sync.Mutex
 	lastID  uint32
@@ -216,7 +222,7 @@ func (l *link) write() error {
 }
 
 func (l *link) read() error {
-	r := bufio.NewReaderSize(watchedConn{l.conn}, bufferBytes)
+	r := bufio.NewReaderSize(silenceReader{l}, bufferBytes)
 	var header [headerBytes]byte
 	for {
 		if _, err := io.ReadFull(r, header[:]); err != nil {
@@ -277,6 +283,24 @@ func (l *link) worker(f frame) {
 		case f = <-l.work:
 		case <-l.life.Done():
 			return
+		}
+	}
+}
+
+// silenceReader reads a link's connection for as long as its end bears the silence.
+type silenceReader struct{ *link }
+
+func (r silenceReader) Read(p []byte) (int, error) {
+	for silent := silenceStep; ; silent += silenceStep {
+		_ = r.conn.SetReadDeadline(time.Now().Add(silenceStep)) // a closed connection fails below
+		n, err := r.conn.Read(p)
+		switch {
+		case !errors.Is(err, os.ErrDeadlineExceeded):
+			return n, err
+		case n > 0:
+			return n, nil
+		case !r.bears(silent):
+			return 0, err
 		}
 	}
 }

@@ -108,7 +108,7 @@ func (o *operation[A, R]) call(ctx context.Context, c *Client, args A) (result R
 		}
 		var r reply[R]
 		id, message := attachToken(ctx, o.id, encode(v, &args))
-		answer, err := p.link.call(ctx, v, id, message)
+		answer, err := o.send(ctx, p.link, v, id, message)
 		if err == nil {
 			err = decode(v, answer, &r, skip)
 		}
@@ -125,6 +125,14 @@ func (o *operation[A, R]) call(ctx context.Context, c *Client, args A) (result R
 			return r.Result, nil
 		}
 	}
+}
+
+func (o *operation[A, R]) send(ctx context.Context, l *link, v version, id byte, message []byte) ([]byte, error) {
+	if o.effect == changes {
+		l.changes.Add(1)
+		defer l.changes.Add(-1)
+	}
+	return l.call(ctx, v, id, message)
 }
 
 // exec is call for an operation without a result.

@@ -8,10 +8,12 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"weed/filer/store"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/format"
+	"weed/internal/task/pause"
 )
 
 // Backend is the store of a member that leads.
@@ -73,7 +75,9 @@ func (s *Server) Serve(ctx context.Context, conn net.Conn) {
 		}
 		return s.serve(ctx, v, op, args)
 	}
-	l = newLink(ctx, conn, end{serve: serve, hear: func(version, []byte) error { return nil }, status: func(v version) ([]byte, <-chan struct{}) {
+	// A client that stands still will want its replies, and goes on with its reads.
+	bears := func(silent time.Duration) bool { return silent < pause.Limit }
+	l = newLink(ctx, conn, end{serve: serve, bears: bears, hear: func(version, []byte) error { return nil }, status: func(v version) ([]byte, <-chan struct{}) {
 		status, changed := s.member.Status()
 		return encode(v, &status), changed
 	}})

@@ -111,7 +111,7 @@ func (r *replica) propose(record []byte) error {
 	if brake := r.raft.Brake(); brake > 0 {
 		pause.For(r.machine.life, brake)
 	}
-	_, err := r.raft.Propose(context.Background(), record)
+	err := r.raft.Commit(r.machine.life, record)
 	switch {
 	case err == nil:
 		return nil

@@ -24,6 +24,7 @@ import (
 
 	"weed/internal/security/auth"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/internal/text/unpack"
 	"weed/s3/request"
 	"weed/s3/signature"
@@ -33,7 +34,7 @@ import (
 const Region = "us-east-1"
 
 const (
-	dialTimeout = 3 * time.Second
+	dialTimeout = pause.Limit
 	// maxDocumentBytes bounds a response that is decoded. The longest is a step of a dry run, with 2,000 escaped keys.
 	maxDocumentBytes = 16 << 20
 	maxErrorBytes    = 256 << 10

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"weed/internal/security/secret"
+	"weed/internal/task/pause"
 )
 
 // Name is whom all certificates of a cluster are for. Clients ask for it (SNI), so that a server can have another
@@ -107,8 +108,9 @@ func sign(template, parent *x509.Certificate, public any, by ed25519.PrivateKey)
 func (t *Trust) Server() *tls.Config { return t.get().server }
 
 const (
-	// optionalPatience is how long a server may take to answer that speaks no TLS and does not say so.
-	optionalPatience = time.Second
+
+	// askPlainAfter is how long a handshake waits before ignoresHandshake is asked, and handshakeGrace is how much longer it then gets.
+	askPlainAfter, handshakeGrace = 250 * time.Millisecond, 750 * time.Millisecond
 	// openFor is how long a server without the secret is not asked again whether it has one.
 	openFor = 10 * time.Second
 )
@@ -149,12 +151,23 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address string, protoco
 	if err != nil {
 		return nil, err
 	}
-	secured, err := t.secure(ctx, conn.(*net.TCPConn), d.Timeout, protocols)
+	shaking, end := context.WithCancelCause(ctx)
+	defer end(nil)
+	if t.mode == Optional {
+		watch := time.AfterFunc(askPlainAfter, func() {
+			if ignoresHandshake(shaking, d, address) {
+				end(ErrOpen)
+			}
+		})
+		defer watch.Stop()
+	}
+	secured, err := t.secure(shaking, conn.(*net.TCPConn), d.Timeout, protocols)
 	if err == nil {
 		return secured, nil
 	}
 	_ = conn.Close()
-	if t.mode != Optional || ctx.Err() != nil {
+	// A timeout says nothing about the secret. Without TLS, a server that is only busy would ask for a key.
+	if t.mode != Optional || ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded) {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
 	// A server that is stopping cuts handshakes, too. It may come back at once and want the secret, so only a server that still listens is remembered.
@@ -165,6 +178,27 @@ func (t *Trust) Dial(ctx context.Context, d *net.Dialer, address string, protoco
 	t.open.add(address, t.now())
 	t.log.Warn("a server does not have the secret yet, so requests to it are sent without the secret", "server", address, "err", err)
 	return plain, nil
+}
+
+// ignoresHandshake reports whether a server responds to plain HTTP while a handshake stays open. Some servers without TLS take a handshake
+// for the beginning of a request, and wait for the rest. A busy server responds to neither. ctx ends with the handshake.
+func ignoresHandshake(ctx context.Context, d *net.Dialer, address string) bool {
+	began := time.Now()
+	conn, err := d.DialContext(ctx, "tcp", address)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	_, _ = conn.Write([]byte("GET /healthz HTTP/1.1\r\nHost: " + address + "\r\nConnection: close\r\n\r\n")) // the read fails, too
+	if _, err := conn.Read(make([]byte, 512)); err != nil {
+		return false
+	}
+	// The slower the response was, the longer a handshake takes.
+	grace, cancel := pause.WithTimeout(ctx, handshakeGrace+4*time.Since(began))
+	defer cancel()
+	<-grace.Done()
+	return ctx.Err() == nil
 }
 
 // DialAfter is Dial for a port that wants one byte before the handshake. It never does without TLS.
@@ -199,9 +233,6 @@ func (t *Trust) DialForBlobs(ctx context.Context, d *net.Dialer, address string)
 
 // secure shakes hands.
 func (t *Trust) secure(ctx context.Context, conn *net.TCPConn, timeout time.Duration, protocols []string) (*tls.Conn, error) {
-	if t.mode == Optional && (timeout == 0 || timeout > optionalPatience) {
-		timeout = optionalPatience
-	}
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -214,8 +245,10 @@ func (t *Trust) secure(ctx context.Context, conn *net.TCPConn, timeout time.Dura
 	var plain tls.RecordHeaderError
 	var unknown *tls.CertificateVerificationError
 	switch {
-	case errors.As(err, &plain):
+	case errors.As(err, &plain), err != nil && errors.Is(context.Cause(ctx), ErrOpen):
 		return nil, ErrOpen
+	case errors.Is(err, context.DeadlineExceeded):
+		return nil, fmt.Errorf("the server has accepted the connection, but has not responded in time: %w", err)
 	case errors.As(err, &unknown):
 		return nil, fmt.Errorf("%w: %w", ErrStranger, err)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/hmac"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -15,8 +16,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"crypto/tls"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -310,4 +309,34 @@ func TestStoppingServerIsNotTakenForAnOpenOne(t *testing.T) {
 	if _, err := optional.Dial(t.Context(), &net.Dialer{}, address, HTTP); err == nil || optional.open.has(address, optional.now()) {
 		t.Errorf("the server is remembered as open: %v", err)
 	}
+}
+
+func TestBusyServerIsNotTakenForAnOpenOne(t *testing.T) {
+	t.Parallel()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	optional, address := New(secret.New(), Optional), ln.Addr().String()
+	if _, err := optional.Dial(t.Context(), &net.Dialer{Timeout: 1500 * time.Millisecond}, address, HTTP); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("a server that stands still: %v", err)
+	}
+	go func() { // now it responds to plain HTTP, and to nothing else
+		for conn, err := ln.Accept(); err == nil; conn, err = ln.Accept() {
+			go func() {
+				defer conn.Close()
+				first := make([]byte, 1)
+				if _, _ = conn.Read(first); first[0] == 'G' {
+					_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n")
+				}
+				_, _ = io.Copy(io.Discard, conn)
+			}()
+		}
+	}()
+	conn, err := optional.Dial(t.Context(), &net.Dialer{Timeout: time.Minute}, address, HTTP)
+	if err != nil || !optional.open.has(address, optional.now()) {
+		t.Fatalf("a server that ignores handshakes: %v", err)
+	}
+	_ = conn.Close()
 }

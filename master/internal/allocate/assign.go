@@ -55,7 +55,9 @@ func (al *Controller) Pick(w Wish, grow bool) (*topology.Target, error) {
 	if err == nil || !grow || !errors.Is(err, topology.ErrNoWritable) && !al.term.Warming() {
 		return target, err
 	}
-	return al.pickGrown(w.Clone())
+	late := al.missesLateServer() // it may be back when the growth has failed
+	target, err = al.pickGrown(w.Clone())
+	return target, blameLateServers(err, late || al.missesLateServer())
 }
 
 // Wish is what a request requires of the volume for its blobs. The strings point into the request's memory.

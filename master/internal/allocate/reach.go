@@ -112,6 +112,9 @@ func (al *Controller) call(at *topology.Location, identity string) error {
 	defer cancel()
 	var who wire.ServerIdentity
 	err := al.term.Probes.GetJSON(ctx, at.URL, wire.PathIdentity, &who)
+	if !al.reaches.fails(at.Name) { // a server behind a firewall times out forever
+		al.noteFailure(at, err)
+	}
 	if refused, ok := errors.AsType[*client.StatusError](err); ok && refused.Status == http.StatusNotFound {
 		return nil // the first release lacks the route
 	}

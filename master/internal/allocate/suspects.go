@@ -70,6 +70,7 @@ func (al *Controller) answers(at *topology.Location) bool {
 	ctx, cancel := al.term.Clock.WithTimeout(al.term.Ctx, at.URL, probeTimeout)
 	defer cancel()
 	err := al.term.Probes.GetJSON(ctx, at.URL, wire.PathIdentity, nil)
+	al.noteFailure(at, err)
 	var status *client.StatusError
 	return err == nil || errors.As(err, &status)
 }

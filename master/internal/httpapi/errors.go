@@ -12,6 +12,7 @@ import (
 	"weed/internal/http/unserved"
 	"weed/internal/http/upload"
 	"weed/internal/wire"
+	"weed/master/internal/allocate"
 	"weed/master/internal/cleanup"
 	"weed/master/internal/node"
 	"weed/master/state"
@@ -37,6 +38,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: node.ErrSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: errRestoring, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 2},
 	{Kind: errSlowDown, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedSlowDown, RetryAfterSeconds: 1},
+	{Kind: allocate.ErrLate, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedLate, Text: wire.LateText, RetryAfterSeconds: 1},
 	{Kind: node.ErrNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: state.ErrConflict, Status: fasthttp.StatusServiceUnavailable, Text: "the members of the volume have just changed: try again", RetryAfterSeconds: 1},
 	{Kind: node.ErrUnreachable, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},

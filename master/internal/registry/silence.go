@@ -31,6 +31,8 @@ func (rg *Controller) expireServers() {
 			rg.term.Log.Warn("volume server is silent: its volumes get no new blobs", "server", at.URL,
 				"dataCenter", at.DataCenter, "rack", at.Rack)
 			rg.to.Recovery.LoseSight(at.Name)
+			rg.term.Late.Note(at.Name, true, now) // until the probe knows better
+			rg.term.Jobs.Start(func() { _ = rg.probe(at.Name, refusalTime) })
 		}
 	}
 }
@@ -82,13 +84,23 @@ func (rg *Controller) unheard(server string) bool {
 	return p.Here && !p.Hailed
 }
 
+// refusalTime is enough for a machine to refuse a connection.
+const refusalTime = 300 * time.Millisecond
+
+// probe calls a server, and notes whether it is late.
+func (rg *Controller) probe(server string, timeout time.Duration) error {
+	address := rg.term.AddressOf(state.ServerID(server))
+	ctx, cancel := rg.term.Clock.WithTimeout(rg.term.Ctx, address, timeout)
+	defer cancel()
+	err := rg.term.Orders.GetJSON(ctx, address, "/healthz", nil)
+	rg.term.Late.Note(server, term.IsTimeout(err), rg.term.Clock.Now())
+	return err
+}
+
 // mayBeUp probes a server. Any response means up, and a refused connection means down. A server that does not respond is down once it has
 // had one and a half heartbeat intervals to report. Healthy servers report within one interval.
 func (rg *Controller) mayBeUp(server string) bool {
-	address := rg.term.AddressOf(state.ServerID(server))
-	ctx, cancel := rg.term.Clock.WithTimeout(rg.term.Ctx, address, max(rg.term.Cfg.Pulse/2, 100*time.Millisecond))
-	defer cancel()
-	err := rg.term.Orders.GetJSON(ctx, address, "/healthz", nil)
+	err := rg.probe(server, max(rg.term.Cfg.Pulse/2, 100*time.Millisecond))
 	var answered *client.StatusError
 	switch {
 	case err == nil, errors.As(err, &answered), rg.term.Ctx.Err() != nil:

@@ -22,6 +22,7 @@ type Term struct {
 	Lease     *Lease
 	News      async.News // of heartbeats
 	Lag       Lag
+	Late      LateServers
 	Newcomers *Newcomers
 	Meters    Meters
 	Ledger    space.Ledger // the disk space that jobs have reserved

@@ -15,6 +15,7 @@ import (
 	"weed/internal/http/httprange"
 	"weed/internal/meta/fence"
 	"weed/internal/meta/format"
+	"weed/internal/wire"
 	"weed/s3/s3err"
 )
 
@@ -90,6 +91,7 @@ var kinds = []struct {
 	{client.ErrNoSpace, s3err.ServiceUnavailable, "the disks of the volume servers are full"},
 	{client.ErrShardsLost, s3err.ServiceUnavailable, "too few shards of the object can be read: weed shell -c erasure.status shows where they are missing"},
 	{trustedtime.ErrUnknown, s3err.ServiceUnavailable, ownText},
+	{client.ErrLate, s3err.ServiceUnavailable, wire.LateText},
 	{client.ErrUnavailable, s3err.ServiceUnavailable, "the masters or volume servers for this request do not respond, or lack its data: try again, and look at the console if this lasts"},
 	{os.ErrDeadlineExceeded, s3err.RequestTimeout, ""},
 	{io.ErrUnexpectedEOF, s3err.IncompleteBody, ""},

@@ -119,6 +119,7 @@ var Table = httpx.ErrorTable{
 	{Kind: storage.ErrWait, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1, Text: unsureText},
 	{Kind: storage.ErrReadOnly, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: storage.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Text: "the volume is being closed: try again", RetryAfterSeconds: 1},
+	{Kind: erasure.ErrLate, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedLate, Text: wire.LateText},
 	{Kind: erasure.ErrLost, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedShardsLost, Text: lostText, RetryAfterSeconds: 5},
 	{Kind: erasure.ErrNoShard, Status: fasthttp.StatusNotFound},
 	{Kind: erasure.ErrDamaged, Status: fasthttp.StatusUnprocessableEntity},

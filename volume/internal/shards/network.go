@@ -13,6 +13,7 @@ import (
 	"weed/client"
 	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/replication"
 	"weed/volume/internal/core"
@@ -36,14 +37,16 @@ var (
 type Network struct {
 	node *core.Node
 
-	mu     sync.RWMutex    // guards what follows
-	ctx    context.Context // of probes; nil while the server does not run
-	silent map[string]bool // the holders that are being probed
+	mu     sync.RWMutex         // guards what follows
+	ctx    context.Context      // of probes; nil while the server does not run
+	silent map[string]time.Time // the holders that are being probed, and until when each counts as late
 	probes sync.WaitGroup
 }
 
 // NewNetwork returns a network that knows no silent holder.
-func NewNetwork(node *core.Node) *Network { return &Network{node: node, silent: map[string]bool{}} }
+func NewNetwork(node *core.Node) *Network {
+	return &Network{node: node, silent: map[string]time.Time{}}
+}
 
 // Run lets the network probe holders until ctx ends.
 func (n *Network) Run(ctx context.Context) {
@@ -91,23 +94,39 @@ func shardPath(id erasure.ShardID, offset int64, length int) string {
 
 // get fills p with another server's response. A server that does not respond is not asked again until a probe has reached it.
 func (n *Network) get(ctx context.Context, server, path string, p []byte) error {
+	n.mu.RLock()
+	lateUntil, silent := n.silent[server]
+	n.mu.RUnlock()
+	if silent {
+		return silenceOf(n.node.AddressOf(replication.Server(server)), time.Now().Before(lateUntil))
+	}
+	return n.ask(ctx, server, path, p)
+}
+
+func silenceOf(address string, late bool) error {
+	if late {
+		return fmt.Errorf("%s %w", address, erasure.ErrLate)
+	}
+	return fmt.Errorf("%s %w", address, errSilent)
+}
+
+func isTimeout(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, client.ErrLate)
+}
+
+// ask is get that also asks a silent server.
+func (n *Network) ask(ctx context.Context, server, path string, p []byte) error {
 	if server == "" {
 		return errNoHolder
 	}
 	address := n.node.AddressOf(replication.Server(server))
-	n.mu.RLock()
-	silent := n.silent[server]
-	n.mu.RUnlock()
-	if silent {
-		return fmt.Errorf("%s %w", address, errSilent)
-	}
 	status, body, err := n.node.Client.Forward(ctx, &client.Request{Method: fasthttp.MethodGet, Host: address, Path: path, Idempotent: true}, p[:0:len(p)])
 	switch {
 	case errors.Is(err, context.Canceled):
 		return err
 	case err != nil:
 		n.watch(server, err)
-		return fmt.Errorf("%s %w", address, errSilent)
+		return silenceOf(address, isTimeout(err))
 	case status != fasthttp.StatusOK:
 		return fmt.Errorf("%s responds %d: %.200s", address, status, body)
 	case len(body) != len(p):
@@ -121,10 +140,12 @@ func (n *Network) get(ctx context.Context, server, path string, p []byte) error 
 func (n *Network) watch(server string, why error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.ctx == nil || n.silent[server] {
+	if _, silent := n.silent[server]; silent || n.ctx == nil {
 		return
 	}
-	n.silent[server] = true
+	if n.silent[server] = time.Now(); isTimeout(why) {
+		n.silent[server] = time.Now().Add(pause.Limit)
+	}
 	n.node.Log.Info("a holder of shards does not respond: its shards are computed from the others", "server", n.node.AddressOf(replication.Server(server)), "error", why)
 	ctx := n.ctx
 	n.probes.Go(func() {
@@ -154,6 +175,35 @@ func (n *Network) probe(ctx context.Context, server string) {
 	}
 }
 
+// Longer implements erasure.Waiter. The attempts get longer step by step, because one holder may hang for good while the others come back.
+func (n *Network) Longer(failed time.Time) erasure.Network {
+	waited := time.Since(failed)
+	if waited >= pause.Limit {
+		return nil
+	}
+	return lastWay{n, max(readTimeout, waited), failed.Add(pause.Limit)}
+}
+
+// lastWay is the network of a client's read that needs a late holder.
+type lastWay struct {
+	*Network
+	timeout time.Duration
+	end     time.Time
+}
+
+// Read implements erasure.Network.
+func (n lastWay) Read(holder string, id erasure.ShardID, p []byte, offset int64) error {
+	if n.Near(holder) {
+		return n.node.Shelf.Read(id, p, offset)
+	}
+	if time.Until(n.end) <= 0 { // a request without time would mark a sound holder as silent
+		return silenceOf(n.node.AddressOf(replication.Server(holder)), true)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), min(n.timeout, max(readTimeout, time.Until(n.end))))
+	defer cancel()
+	return n.ask(ctx, holder, shardPath(id, offset, len(p)), p)
+}
+
 // patient is the network of one step. It waits longer than a client would, and ends with the step.
 type patient struct {
 	*Network
@@ -173,6 +223,9 @@ func (n patient) Read(holder string, id erasure.ShardID, p []byte, offset int64)
 	}
 	return n.fill(holder, path, p)
 }
+
+// Longer implements erasure.Waiter. The masters repeat a step that has failed.
+func (patient) Longer(time.Time) erasure.Network { return nil }
 
 func (n patient) fill(server, path string, p []byte) error {
 	ctx, cancel := context.WithTimeout(n.ctx, stepTimeout)
