@@ -69,7 +69,6 @@ func (f *traceFlags) run(cmd *cobra.Command) (err error) {
 	if err != nil {
 		return err
 	}
-	known.RetryWait = time.Second
 	masters, err := client.New(known)
 	if err != nil {
 		return err

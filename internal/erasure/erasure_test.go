@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"weed/internal/disk/vfs"
 )
@@ -390,4 +391,37 @@ func TestStartRemovesOnlyUnfinishedShards(t *testing.T) {
 	openShelf(t, disk)
 	_, err := disk.Stat("/7.dat" + unfinished)
 	must(t, err)
+}
+
+// stalling is a network on which three holders respond only to a read that waits, and only if they resume.
+type stalling struct {
+	*coded
+	resumes bool
+}
+
+func (s stalling) Read(holder string, id ShardID, p []byte, offset int64) error {
+	if id.Number < 3 && s.down>>id.Number&1 == 0 {
+		return ErrLate
+	}
+	return s.coded.Read(holder, id, p, offset)
+}
+
+func (s stalling) Longer(time.Time) Network {
+	if s.resumes {
+		return s.coded
+	}
+	return nil
+}
+
+func TestReadWaitsForLateHoldersThatItNeeds(t *testing.T) {
+	c := encoded(t, Scheme{Data: 4, Parity: 2}, 8000, 8000, 8000, 8000)
+	for _, want := range []struct {
+		down                 uint32
+		resumes, fails, late bool
+	}{{0, true, false, false}, {0b1, true, false, false}, {0b1, false, true, true}, {0b111, true, true, false}} {
+		c.down, c.Network = want.down, stalling{c, want.resumes}
+		if err := c.wantRange(8, 100); (err != nil) != want.fails || errors.Is(err, ErrLate) != want.late {
+			t.Errorf("%+v: %v", want, err)
+		}
+	}
 }

@@ -16,11 +16,13 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"weed/internal/task/pause"
 )
 
 const (
 	// patience is how long a server may take to describe itself.
-	patience = 10 * time.Second
+	patience = pause.Limit
 	// packageUser runs the servers of the package and of the image.
 	packageUser = "weed"
 	maxAnswer   = 1 << 20

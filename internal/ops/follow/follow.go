@@ -16,12 +16,13 @@ import (
 
 	"weed/internal/cluster/live"
 	"weed/internal/security/trust"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
 const (
 	retryEvery = 500 * time.Millisecond
-	// timeout bounds a question to the masters, a connection attempt, and the silence of a server.
+	// timeout bounds a connection attempt, and the silence of a server. The server is then tried again.
 	timeout = 5 * live.Heartbeat
 	// Masters is the Server of a State about the masters.
 	Masters = "the masters"
@@ -115,9 +116,12 @@ func (f *follower) find(ctx context.Context) (addresses []string, err error) {
 	if len(f.Named) > 0 {
 		return f.Named, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, pause.Limit)
 	defer cancel()
 	o, err := f.Overview(ctx)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("the masters have not responded within %v: check the load of their machines", pause.Limit)
+	}
 	for i := range o.Servers {
 		if s := &o.Servers[i]; s.Role == wire.RoleFiler || s.Role == wire.RoleGateway {
 			addresses = append(addresses, s.Address)

@@ -3,8 +3,11 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -74,6 +77,7 @@ func (s *busyStore) endure(stops ...processStop) {
 		s.stop(load, stop)
 	}
 	s.wantToolsToWait(all)
+	load.judge("all processes stopped while tools start", false)
 	budget := time.Duration(*chaosMinutes * float64(time.Minute))
 	for began, again := time.Now(), true; again; again = time.Since(began) < budget && !s.t.Failed() {
 		s.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
@@ -116,6 +120,25 @@ func (s *busyStore) stop(load *busyTraffic, stop processStop) {
 
 // wantToolsToWait starts the shell and a trace while the store stands still. They find the secret by themselves, so it is optional for them.
 func (s *busyStore) wantToolsToWait(pids []int) {
+	dir := s.t.TempDir()
+	s.must(os.Mkdir(filepath.Join(dir, "data"), 0o700))
+	s.must(os.Link(s.secret, filepath.Join(dir, "data", "cluster.secret")))
+	there := testcluster.Place{Wrap: []string{"env", "-C", dir}}
+	signalAll(pids, syscall.SIGSTOP)
+	shell := testcluster.StartAt(s.t, there, "shell", "-master="+s.m.at.Addr, "-c", "fs.ls /; volume.list")
+	trace := testcluster.StartAt(s.t, there, "trace", "-master="+s.m.at.Addr)
+	defer trace.Kill()
+	pause.For(s.t.Context(), 8*time.Second)
+	signalAll(pids, syscall.SIGCONT)
+	if shell.Wait() != 0 {
+		s.t.Fatalf("the shell has failed: %s", shell.Log())
+	}
+	testcluster.WaitFor(s.t, "the trace shows a request", func() error {
+		if !strings.Contains(trace.Log(), "GetObject") {
+			return errors.New(trace.Log())
+		}
+		return nil
+	})
 }
 
 // starve lets the processes run for a tenth of the time. Some of their pauses are longer than the timeout of an election.
@@ -146,11 +169,11 @@ func (s *busyStore) metadataLeader() (index int) {
 func (s *busyStore) wantNothingRebuilt() {
 	for _, m := range s.all {
 		for line := range strings.Lines(m.Log()) {
-			if rebuilding.MatchString(line) {
+			if rebuilding.MatchString(line) && !strings.Contains(line, "why=return") {
 				s.t.Errorf("data was rebuilt: %s", line)
 			}
 		}
 	}
 }
 
-var rebuilding = regexp.MustCompile(`rebuilding (volume|shard)|it is fetched again`)
+var rebuilding = regexp.MustCompile(`rebuilding (volume|shard)|it is fetched again|the copies of a volume are being changed`)

@@ -5,6 +5,7 @@ package testcluster_test
 import (
 	"context"
 	"encoding/xml"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"net/http"
@@ -18,10 +19,12 @@ import (
 	"weed/internal/test/testcluster"
 )
 
+var busyClients = flag.Int("busy.clients", 64, "the number of S3 clients in the tests of a busy store")
+
 // busyTraffic is S3 clients that repeat no request. Their bucket has versions, so a write that is applied twice leaves a version too many.
 type busyTraffic struct {
 	t       *testing.T
-	clients [12]busyClient
+	clients []busyClient
 	stop    func()
 }
 
@@ -56,7 +59,7 @@ func (s *busyStore) startTraffic() *busyTraffic {
 	s.await(http.MethodPut, "/large", noiseFor(large.noise, large.size))
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var running sync.WaitGroup
-	l := &busyTraffic{t: s.t, stop: func() { cancel(); running.Wait() }}
+	l := &busyTraffic{t: s.t, clients: make([]busyClient, *busyClients), stop: func() { cancel(); running.Wait() }}
 	s.t.Cleanup(l.stop)
 	for i := range l.clients {
 		c := &l.clients[i]
@@ -75,7 +78,7 @@ func (s *busyStore) startTraffic() *busyTraffic {
 
 // awaitRound waits until each client has completed the step that it is in, and two more.
 func (l *busyTraffic) awaitRound() {
-	var before [len(l.clients)]int64
+	before := make([]int64, len(l.clients))
 	for i := range l.clients {
 		before[i] = l.clients[i].steps.Load()
 	}
