@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weed/internal/task/pause"
 )
 
 // Followers that miss their leader wait until it can't rely on its lease any more, and then not much longer: Raft's
@@ -135,7 +137,7 @@ func TestElectionOutlastsSlowSyncs(t *testing.T) {
 				c.Timeouts = Timeouts{Heartbeat: time.Second}
 				c.Fault = func(write bool) error {
 					if write && slow.Load() {
-						time.Sleep(800 * time.Millisecond)
+						pause.For(t.Context(), 800*time.Millisecond)
 					}
 					return nil
 				}

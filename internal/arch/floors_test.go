@@ -55,7 +55,7 @@ var floors = []floor{
 	{packages: "internal/ops/migrate/migratetest", may: []string{"filer/store", "internal/..."}},
 	{packages: "internal/ops/migrate", may: []string{"filer/store", "internal/meta/capability", "internal/meta/format", "internal/meta/fence", "internal/meta/kv/raw", "internal/task/pause"}, tests: []string{"filer/store/...", "internal/..."}},
 	// The S3 client of the shell and the console knows the protocol, and nothing of the server.
-	{packages: "internal/ops/gateway", may: []string{"internal/wire", "s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/...", "internal/text/unpack"}},
+	{packages: "internal/ops/gateway", may: []string{"internal/task/pause", "internal/wire", "s3/request", "s3/signature", "s3/xmlbody", "internal/bucket/...", "internal/security/...", "internal/text/unpack"}},
 	{packages: "internal/ops/follow", may: []string{"internal/task/pause", "internal/cluster/live", "internal/security/trust", "internal/wire"}},
 	// A backup is a tool above all servers. Its target and the files there know no server.
 	{packages: "internal/ops/backup/target", may: []string{"internal/security/keyfile"}},

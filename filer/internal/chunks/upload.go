@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"time"
 
 	"golang.org/x/sync/semaphore"
@@ -122,6 +121,9 @@ func (s *Store) uploadChunk(ctx context.Context, content *payload, at Placement,
 	return codec.Chunk{}, slot{}, last
 }
 
+// statusUnsettled is the status of a write that its volume's group has not decided in time.
+const statusUnsettled = 504
+
 // regroupPause is the time between the further attempts of awaitVolumes.
 const regroupPause = 500 * time.Millisecond
 
@@ -129,7 +131,7 @@ const regroupPause = 500 * time.Millisecond
 // groups are whole again or the masters have noticed. Each attempt has a new fid, so no write is sent twice.
 func (s *Store) awaitVolumes(ctx context.Context, refusal error, began time.Time) bool {
 	status, ok := errors.AsType[*client.StatusError](refusal)
-	passes := ok && !isFilled(refusal) && (status.RetryAfter > 0 || status.Status == http.StatusGatewayTimeout)
+	passes := ok && !isFilled(refusal) && (status.RetryAfter > 0 || status.Status == statusUnsettled)
 	return passes && time.Since(began) < s.late.limit && pause.For(ctx, regroupPause)
 }
 

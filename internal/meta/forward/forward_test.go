@@ -21,6 +21,7 @@ import (
 	"weed/filer/store/storetest"
 	"weed/filer/store/storetest/memory"
 	"weed/internal/meta/capability"
+	"weed/internal/task/pause"
 )
 
 // fakeMember leads while its term is above 0.
@@ -32,7 +33,7 @@ type fakeMember struct {
 	raised  atomic.Bool
 	store   atomic.Uint64
 	after   atomic.Pointer[func()] // runs once, between an operation and its reply
-	resumes atomic.Int64           // until this Unix time it sends no status
+	resumes atomic.Int64           // until this Unix time it sends no status; only for tests in fake time
 
 	mu    sync.Mutex
 	conns []net.Conn
@@ -50,7 +51,7 @@ func (m *fakeMember) Serve(_ context.Context, do func(*Backend) error) error {
 }
 
 func (m *fakeMember) Status() (Status, <-chan struct{}) {
-	time.Sleep(time.Until(time.Unix(m.resumes.Load(), 0)))
+	pause.For(context.Background(), time.Until(time.Unix(m.resumes.Load(), 0)))
 	return Status{Leads: m.term.Load() > 0, Term: m.term.Load(), Copies: 2, Store: m.store.Load(), NamesStore: true}, nil
 }
 

@@ -63,6 +63,30 @@ func TestBusyMachines(t *testing.T) {
 	s.endure(processStop{s.processes()[:2], longestStop})
 }
 
+func TestBusyHoldersOfShards(t *testing.T) {
+	c := testcluster.New(t)
+	c.StartMaster("-garbageThreshold=1")
+	for range 6 {
+		c.StartVolume("-scrubMBps=1000")
+	}
+	f := storeCodedFiles(t, c, "001")
+	inShell(t, c, "erasure.set -volume="+f.volume+" 4+1", "now")
+	at := waitCoded(t, c.Volumes, f.volume, 4, 1)
+	var holders []int // at least three. The copies with the index go on, and have to wait for them
+	for v := range at.shards {
+		if _, hasIndex := at.copies[v]; !hasIndex {
+			holders = append(holders, v.PID())
+		}
+	}
+	signalAll(holders, syscall.SIGSTOP)
+	defer time.AfterFunc(2*longestStop, func() { signalAll(holders, syscall.SIGCONT) }).Stop()
+	for name, content := range f.content {
+		if a := testcluster.Do(http.MethodGet, f.filer.URL(name), ""); string(a.Body) != content {
+			t.Errorf("%s: %v", name, a.Err())
+		}
+	}
+}
+
 type processStop struct {
 	pids  []int
 	lasts time.Duration
@@ -83,7 +107,7 @@ func (s *busyStore) endure(stops ...processStop) {
 		s.random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 		s.stop(load, processStop{all[:1+s.random.IntN(len(all))], min(time.Duration(2+s.random.IntN(12))*time.Second, longestStop)})
 	}
-	s.starve(all, max(budget/3, 15*time.Second))
+	s.starve(all, max(budget, pause.Limit*3/2)) // so long that requests can't just wait for its end
 	load.judge("a tenth of the time", false)
 	load.finish()
 	s.awaitHealth()
