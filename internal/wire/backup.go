@@ -7,6 +7,7 @@ const (
 	PathRecords        = "/internal/records"         // GET, of the leader: Records
 	PathRecordsRestore = "/internal/records/restore" // POST Records, to the leader: {}
 	PathSetRestore     = "/internal/stripes/restore" // POST SetRestore, to the leader: RestoredSet
+	PathRestoreMark    = "/internal/restore"         // POST RestoreMark, to each master: {}
 	PathBackupStatus   = "/internal/backup"          // POST BackupStatus, to each master: {}
 	// PathVolumeImport creates a volume from its whole log: POST ?volumeId=&collection=&damaged=, to a volume server.
 	PathVolumeImport = "/internal/volume/import"
@@ -37,6 +38,8 @@ type Records struct {
 	Clock TrustedTime `json:"clock,omitzero"`
 	// Inherited is the store that the masters have taken over, if they have.
 	Inherited clusterid.Line `json:"inherited,omitempty"`
+	// Restoring says that a restore into this cluster is not finished. No point has that.
+	Restoring bool `json:"restoring,omitempty"`
 }
 
 // Policies are the policies of erasure coding that an operator has set.
@@ -138,4 +141,9 @@ type ColumnPlace struct {
 	Position int    `json:"position"`
 	Server   string `json:"server"` // its address
 	Epoch    uint64 `json:"epoch"`
+}
+
+// A RestoreMark tells the masters that a restore of a whole point begins or ends.
+type RestoreMark struct {
+	Unfinished bool `json:"unfinished"`
 }

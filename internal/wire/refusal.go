@@ -23,6 +23,7 @@ const (
 	RefusedMirrorFull Refusal = "mirror-full"     // what a mirror has set aside has reached its limit
 	RefusedFrozen     Refusal = "frozen-format"   // this kind of metadata store gets no later format
 	RefusedBadChunk   Refusal = "bad-chunk"       // a manifest lists a chunk that is missing or damaged
+	RefusedRestoring  Refusal = "restoring"       // a restore is not finished, and may still bring the volume
 	RefusedResizing   Refusal = "busy-resizing"   // too many pictures wait at a volume server
 
 	RefusedOtherColumn Refusal = "other-column" // the server does not have the column in the request's epoch

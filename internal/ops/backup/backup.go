@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weed/internal/cluster/trustedtime"
+	"weed/internal/meta/fence"
 	"weed/internal/meta/kv"
 	"weed/internal/meta/kv/boltkv"
 	"weed/internal/meta/kv/raw"
@@ -60,6 +61,9 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	records, err := c.Client.Records(ctx)
 	if err != nil {
 		return result, err
+	}
+	if records.Restoring { // a point of half a store would pass for complete
+		return result, fence.ErrRestoring
 	}
 	var status wire.BackupStatus
 	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New(), sets: &clusterSets{client: c.Client}}

@@ -3,7 +3,9 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -21,14 +23,25 @@ func Connect(cfg client.Config) (*Cluster, error) {
 	return &Cluster{c}, err
 }
 
-// report tells every master how the last backup has ended. A master that is away learns of the next one.
+// report tells the masters how the last backup has ended.
 func (c *Cluster) report(ctx context.Context, status wire.BackupStatus) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 3*time.Second)
+	_ = tellMasters(context.WithoutCancel(ctx), c.Client, wire.PathBackupStatus, status) // status warns when the reports stay away
+}
+
+// tellMasters posts a message to every master, and returns the leader's error.
+func tellMasters[M wire.BackupStatus | wire.RestoreMark](ctx context.Context, c *client.Client, path string, message M) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	masters, _ := c.Client.ClusterStatus(ctx)
+	masters, err := c.ClusterStatus(ctx)
+	err = cmp.Or(err, errors.New("the masters have no leader"))
 	var all sync.WaitGroup
 	for _, m := range masters.Members {
-		all.Go(func() { _ = c.Client.PostJSON(ctx, m.Address, wire.PathBackupStatus, &status, nil) })
+		all.Go(func() {
+			if failure := c.PostJSON(ctx, m.Address, path, &message, nil); m.Address == masters.Leader {
+				err = failure
+			}
+		})
 	}
 	all.Wait()
+	return err
 }

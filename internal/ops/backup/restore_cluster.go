@@ -42,6 +42,10 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	if err != nil {
 		return err
 	}
+	closed = true
+	if err := c.markRestore(ctx, true); err != nil {
+		return err
+	}
 	if err := persist(ctx, func() error { return s.restoreRecords(ctx, c, sh) }); err != nil {
 		return err
 	}
@@ -79,7 +83,10 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	// The protected collections come after their buckets. Before that, a filer would tell the masters that these buckets are deleted.
 	last := sh.sequences(nil)
 	last.Stores = s.Point.Masters.Stores
-	if err = persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) }); err == nil && store != nil {
+	if err = persist(ctx, func() error { return c.Client.RestoreRecords(ctx, last) }); err == nil {
+		err = c.markRestore(ctx, false) // first, because the restore can't be repeated once the load has ended
+	}
+	if err == nil && store != nil {
 		err = c.open(ctx, store)
 	}
 	if err != nil {
@@ -200,8 +207,11 @@ func (c *Cluster) mayBeWhole(ctx context.Context, v *client.Volume, saved *repo.
 
 // isArriving reports whether a server has a volume that the masters did not list.
 func (c *Cluster) isArriving(ctx context.Context, id uint32) bool {
-	at, err := c.Client.Lookup(ctx, id)
-	return len(at) > 0 || remote.StatusOf(err) == http.StatusServiceUnavailable
+	masters, err := c.Client.ClusterStatus(ctx)
+	if err == nil { // Client.Lookup would wait for the end of this restore
+		err = c.Client.GetJSON(ctx, masters.Leader, fmt.Sprint("/dir/lookup?volumeId=", id), nil)
+	}
+	return err == nil || remote.StatusOf(err) == http.StatusServiceUnavailable && client.RefusalOf(err) != wire.RefusedRestoring
 }
 
 // emptyStore begins the load of the cluster's store. It returns nil if the point has no names.

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"weed/client"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/remote"
 	"weed/internal/wire"
@@ -40,14 +41,28 @@ func (s *Source) checkRestored(ctx context.Context) error {
 
 // AbandonRestore opens a cluster for clients, although a restore into it is not finished. That restore can't go on afterwards.
 func (c *Cluster) AbandonRestore(ctx context.Context) error {
-	stores, err := c.StoresToFill(ctx)
+	stores, err := c.Stores(ctx, nil)
 	if err == nil {
 		err = c.awaitRestoring(ctx, true, errors.New("this cluster has no unfinished restore"))
+	}
+	if err == nil {
+		err = c.markRestore(ctx, false)
 	}
 	for i := 0; i < len(stores) && err == nil; i++ {
 		err = c.open(ctx, stores[i])
 	}
 	return err
+}
+
+// markRestore tells each master whether a restore is unfinished, because any of them may lead next. The leader tells those that are away.
+func (c *Cluster) markRestore(ctx context.Context, unfinished bool) error {
+	return persist(ctx, func() error {
+		err := tellMasters(ctx, c.Client, wire.PathRestoreMark, wire.RestoreMark{Unfinished: unfinished})
+		if err == nil || errors.Is(err, client.ErrNotFound) { // releases up to 0.7.0 keep no mark
+			return nil
+		}
+		return remote.NotYet(err)
+	})
 }
 
 // open ends the load of a store, and waits until the masters have heard of that. Until then they assign no fids.

@@ -158,6 +158,14 @@ func TestAnInterruptedRestoreClosesTheStore(t *testing.T) {
 		m.Kill()
 		c.alone(m, flags...)
 		c.awaitWeed(m, "status", 2, "restore from a backup is not finished", "-abandon")
+		testcluster.WaitFor(t, "the gateway and the filer have started", func() error {
+			for _, a := range []testcluster.Answer{s3Do(m.s3, "GET", "/", ""), testcluster.Do("GET", "http://"+m.filerAt+"/file", "", s3Login)} {
+				if !strings.Contains(string(a.Body), "restore") {
+					return a.Err()
+				}
+			}
+			return nil
+		})
 		for _, request := range [][2]string{{"GET", "/photos/small"}, {"PUT", "/new"}, {"GET", "/"}} {
 			wantAnswer(t, s3Do(m.s3, request[0], request[1], ""), 503, "restore")
 		}

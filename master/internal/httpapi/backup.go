@@ -1,22 +1,19 @@
 package httpapi
 
 import (
-	"errors"
-
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
+	"weed/master/internal/node"
 	"weed/master/internal/redundancy"
 )
-
-var errRestoring = errors.New("a restore from a backup is not finished: try again later (weed status says more)")
 
 // readWrite is readWish for a request that leads to a new blob. A restore could not go on after such a blob.
 func (h blobRoutes) readWrite(ctx *fasthttp.RequestCtx, bodyIsBlob bool) (allocate.Wish, error) {
 	if h.Stores.IsRestoring() {
-		return allocate.Wish{}, errRestoring
+		return allocate.Wish{}, node.ErrRestoring
 	}
 	return h.api.readWish(ctx, bodyIsBlob)
 }
@@ -27,7 +24,7 @@ func (h internalRoutes) serveRecords(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Records{Cluster: h.Term.ClusterID().String(), LastKey: uint64(m.LastKey()),
 		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records(), Erasure: redundancy.Saved(m.View()),
 		Survive: h.Term.Losses(), Replication: h.Term.DefaultPlacement().String(), Raised: redundancy.Raised(m.View()),
-		Clock: h.Term.Clocks.Reading(h.Term.Now()), Inherited: h.Term.Lineage.Inherited()})
+		Clock: h.Term.Clocks.Reading(h.Term.Now()), Inherited: h.Term.Lineage.Inherited(), Restoring: h.Term.Restore.IsUnfinished()})
 }
 
 // serveRecordsRestore answers wire.PathRecordsRestore.
@@ -57,6 +54,19 @@ func (api *Server) serveBackupStatus(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	if err := api.node.Backups.Note(report); err != nil {
+		api.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
+// serveRestoreMark answers wire.PathRestoreMark.
+func (api *Server) serveRestoreMark(ctx *fasthttp.RequestCtx) {
+	var mark wire.RestoreMark
+	if !httpx.AllowOnly(ctx, fasthttp.MethodPost) || !api.readJSON(ctx, "mark of a restore", &mark) {
+		return
+	}
+	if err := api.node.Restore.Note(mark); err != nil {
 		api.fail(ctx, err)
 		return
 	}

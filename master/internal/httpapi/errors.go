@@ -36,7 +36,7 @@ var errorTable = httpx.ErrorTable{
 	{Kind: node.ErrCatchingUp, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: node.ErrClaimed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
 	{Kind: node.ErrSuperseded, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
-	{Kind: errRestoring, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 2},
+	{Kind: node.ErrRestoring, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedRestoring, RetryAfterSeconds: 2},
 	{Kind: errSlowDown, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedSlowDown, RetryAfterSeconds: 1},
 	{Kind: allocate.ErrLate, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedLate, Text: wire.LateText, RetryAfterSeconds: 1},
 	{Kind: node.ErrNoPrimary, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},

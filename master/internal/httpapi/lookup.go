@@ -46,6 +46,9 @@ func (api *Server) holders(id blob.VolumeID, collection string, dst []*state.Ser
 		if t.Term.Tree.InReportedSet(id) && !api.node.Machine.View().Removed(id) {
 			return nil, fmt.Errorf("volume %d %w; the masters have not recorded its set yet", id, node.ErrUnreachable)
 		}
+		if api.node.Restore.IsUnfinished() {
+			return nil, fmt.Errorf("%w: volume %d %w", node.ErrRestoring, id, node.ErrUnreachable)
+		}
 	}
 	if !ok && api.awaitsVolumes(id) {
 		return nil, fmt.Errorf("volume %d %w; no volume server has reported a volume yet", id, node.ErrUnreachable)
@@ -157,6 +160,8 @@ func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
 	}
 	if err == nil {
 		api.grantAgain(ctx)
+	} else if errors.Is(err, node.ErrRestoring) {
+		ctx.Response.Header.Set(wire.HeaderRefusal, string(wire.RefusedRestoring))
 	}
 	if t := api.leadership.Latest(); t != nil && err == nil && !t.Term.Tree.AllReadable() {
 		blobRoutes{api, t}.giveReason(ctx, answer.VolumeID)

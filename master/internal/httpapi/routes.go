@@ -26,6 +26,7 @@ var ownRoutes = map[string]ownRoute{
 	wire.PathClock:           {httpx.AccessSecret, (*Server).serveClock},
 	shared.Path:              {httpx.AccessSecret, serveShared},
 	wire.PathExtents:         {httpx.AccessSecret, serveExtents},
+	wire.PathRestoreMark:     {httpx.AccessSecret, (*Server).serveRestoreMark},
 	wire.PathBackupStatus:    {httpx.AccessSecret, (*Server).serveBackupStatus},
 	"/cluster/status":        {httpx.AccessStatus, (*Server).serveCluster},
 	"/":                      {httpx.AccessStatus, (*Server).serveCluster}, // clients use it to see whether the master is up

@@ -66,7 +66,7 @@ func (ls *Watcher) open(ctx context.Context, number uint64) *Leader {
 		l.Registry.Fronts.Inherit([]wire.ServerOverview{{Role: wire.RoleLastGateway, Address: address}}, t.Started)
 	}
 	// The controllers run the rounds of the other tables, because they wait for some of those rounds.
-	for _, round := range []shared.Round{t.Backups.Lead(), t.Owners.Lead(), t.KnownSets.Lead(), ls.gateway.Lead()} {
+	for _, round := range []shared.Round{t.Backups.Lead(), t.Restore.Lead(), t.Owners.Lead(), t.KnownSets.Lead(), ls.gateway.Lead()} {
 		t.Jobs.Start(func() {
 			round(t.Ctx)
 			t.EveryPulse(nil, func() { round(t.Ctx) })

@@ -68,6 +68,7 @@ type Node struct {
 	// Shared has the tables below, and those of the leader's controllers.
 	Shared    *shared.Tables
 	Backups   Backups
+	Restore   RestoreMark
 	LastDrain *shared.Table[int, DrainOrder]
 	KnownSets KnownSets
 	Owners    Owners
@@ -94,6 +95,7 @@ func New(cfg Config, log *slog.Logger, clock async.Clock) *Node {
 			return n.Client.PostJSON(ctx, master, shared.Path, request, response)
 		}})
 	n.Backups, n.KnownSets, n.Owners, n.LastDrain = newBackups(n), newKnownSets(n), newOwners(n), newLastDrain(n)
+	n.Restore = newRestoreMark(n)
 	return n
 }
 

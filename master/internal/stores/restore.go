@@ -18,8 +18,8 @@ func (b *Book) Restore(records []wire.StoreRecord) error {
 	return b.table.Save()
 }
 
-// IsRestoring reports whether a running filer or gateway has reported an unfinished restore.
-func (c *Controller) IsRestoring() bool { return c.restoring.Load() }
+// IsRestoring reports whether the masters, or a running filer or gateway, know of an unfinished restore.
+func (c *Controller) IsRestoring() bool { return c.restoring.Load() || c.term.Restore.IsUnfinished() }
 
 func (c *Controller) noteRestoring() {
 	restoring := false

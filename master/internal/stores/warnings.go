@@ -74,7 +74,7 @@ func (c *Controller) review() {
 	for _, w := range c.Strangers.warnings() {
 		warn(w)
 	}
-	if c.noteRestoring(); c.restoring.Load() {
+	if c.noteRestoring(); c.IsRestoring() {
 		warn(wire.StoreWarning{Kind: wire.StoreRestoring})
 	}
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
