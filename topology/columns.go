@@ -76,7 +76,7 @@ func (t *Tree) recallColumn(r Reached) {
 }
 
 func (h *columnHistory) reached(id blob.VolumeID) Reached {
-	return Reached{id, h.epoch, Extent{Length: h.length}}
+	return Reached{ID: id, Epoch: h.epoch, Extent: Extent{Length: h.length}, Column: true}
 }
 
 func (t *Tree) dropColumn(c *column) {

@@ -85,13 +85,15 @@ type Reached struct {
 	ID     blob.VolumeID
 	Epoch  uint64
 	Extent Extent
+	// Column says that the log was a column. The volume that replaces a column has its id, and a new log without its garbage.
+	Column bool
 }
 
 // appendReached appends how far the volume has come, if that is known.
 func (v *volume) appendReached(all []Reached) []Reached {
 	switch {
 	case v.replicated() && v.committed.epoch > 0:
-		return append(all, Reached{v.id, v.committed.epoch, Extent{Length: v.committed.length}})
+		return append(all, Reached{ID: v.id, Epoch: v.committed.epoch, Extent: Extent{Length: v.committed.length}})
 	case v.replicated() || len(v.members) != 1:
 		return all
 	}
@@ -99,7 +101,7 @@ func (v *volume) appendReached(all []Reached) []Reached {
 	if len(v.copies) == 1 && v.copies[0].extent().Compare(furthest) > 0 {
 		furthest = v.copies[0].extent()
 	}
-	return append(all, Reached{v.id, v.epoch, furthest})
+	return append(all, Reached{ID: v.id, Epoch: v.epoch, Extent: furthest})
 }
 
 // Reached returns that of all volumes, in order of their ids, for the Recall of a later tree.
@@ -140,6 +142,8 @@ func (t *Tree) Recall(all []Reached) {
 		switch {
 		case v == nil:
 			t.recallColumn(r)
+			continue
+		case r.Column:
 			continue
 		case v.replicated() && cmp.Or(cmp.Compare(r.Epoch, v.committed.epoch), cmp.Compare(r.Extent.Length, v.committed.length)) > 0:
 			v.committed = epochLength{r.Epoch, r.Extent.Length}

@@ -20,4 +20,5 @@ type Extent struct {
 	Length   uint64 `json:"l"`
 	Floor    int64  `json:"f,omitempty"`
 	Revision uint16 `json:"r,omitempty"`
+	Column   bool   `json:"c,omitempty"` // the log was a column
 }

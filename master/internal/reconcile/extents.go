@@ -96,7 +96,7 @@ func (e *Extents) askOlder(ctx context.Context, master string, send []wire.Exten
 func wireExtents(volumes []topology.Reached) []wire.Extent {
 	all := make([]wire.Extent, len(volumes))
 	for i, r := range volumes {
-		all[i] = wire.Extent{ID: uint32(r.ID), Epoch: r.Epoch, Length: r.Extent.Length, Floor: r.Extent.Floor, Revision: r.Extent.Revision}
+		all[i] = wire.Extent{ID: uint32(r.ID), Epoch: r.Epoch, Length: r.Extent.Length, Floor: r.Extent.Floor, Revision: r.Extent.Revision, Column: r.Column}
 	}
 	return all
 }
@@ -104,7 +104,8 @@ func wireExtents(volumes []topology.Reached) []wire.Extent {
 func reachedOf(sent []wire.Extent) []topology.Reached {
 	all := make([]topology.Reached, len(sent))
 	for i, v := range sent {
-		all[i] = topology.Reached{ID: blob.VolumeID(v.ID), Epoch: v.Epoch, Extent: topology.Extent{Length: v.Length, Floor: v.Floor, Revision: v.Revision}}
+		all[i] = topology.Reached{ID: blob.VolumeID(v.ID), Epoch: v.Epoch, Column: v.Column,
+			Extent: topology.Extent{Length: v.Length, Floor: v.Floor, Revision: v.Revision}}
 	}
 	return all
 }
