@@ -43,7 +43,14 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	patience, heard := e.patience(), time.Time{}
-	ledTerm := e.store.Term()
+	ledTerm, due := e.store.Term(), time.Now()
+	// The timer fires at least once a tick, so that it shows how late this process runs.
+	wakeWithin := func(d time.Duration) {
+		d = min(d, time.Until(pause.NextTick(time.Now(), e.tick())))
+		due = time.Now().Add(d)
+		timer.Reset(d)
+	}
+	delays := starvation{timeout: e.cfg.Timeouts.Heartbeat}
 	for {
 		select {
 		case <-ctx.Done():
@@ -56,16 +63,16 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 		if led {
 			ledTerm = term
 		}
-		e.stretch(term - ledTerm)
+		e.stretch(max(doublingsAfter(term-ledTerm), delays.note(due, time.Now())))
 		if !led || role != raft.Follower && role != raft.Candidate {
-			timer.Reset(time.Until(pause.NextTick(time.Now(), e.tick())))
+			wakeWithin(e.tick())
 			continue
 		}
 		if last := e.store.raft.LastContact(); last != heard {
 			patience, heard = e.patience(), last
 		}
-		if left := patience - time.Since(heard); left > 0 {
-			timer.Reset(left)
+		if left := patience<<e.doublings - time.Since(heard); left > 0 {
+			wakeWithin(left)
 			continue
 		}
 		if role == raft.Candidate {
@@ -73,26 +80,7 @@ func (e *electionTimer) watchLeader(ctx context.Context) {
 		} else {
 			e.look()
 		}
-		timer.Reset(again)
-	}
-}
-
-// An election needs several syncs, one after the other. On an overloaded machine they take longer than the timeout, and every election
-// would be given up just before it is won. So the timeouts double with each election after the first quickElections, mostDoublings times.
-const quickElections, mostDoublings = 2, 3
-
-// stretch sets the timeouts for the number of elections that have begun since a leader was known. Longer timeouts never break a lease.
-func (e *electionTimer) stretch(elections uint64) {
-	doublings := min(max(elections, quickElections)-quickElections, mostDoublings)
-	if doublings == e.doublings {
-		return
-	}
-	e.doublings = doublings
-	rc := e.store.raft.ReloadableConfig()
-	rc.HeartbeatTimeout = e.cfg.Timeouts.Heartbeat<<doublings + time.Millisecond
-	rc.ElectionTimeout = e.cfg.Timeouts.Election<<doublings + time.Millisecond
-	if err := e.store.raft.ReloadConfig(rc); err != nil {
-		e.logger.Warn("raft: the timeouts of elections were not changed", "error", err)
+		wakeWithin(again)
 	}
 }
 
@@ -100,7 +88,8 @@ func (e *electionTimer) stretch(elections uint64) {
 // does so whenever the time-out becomes shorter.
 func (e *electionTimer) look() {
 	rc := e.store.raft.ReloadableConfig()
-	for _, timeout := range []time.Duration{e.cfg.Timeouts.Heartbeat + time.Millisecond, e.cfg.Timeouts.Heartbeat} {
+	least := e.cfg.Timeouts.Heartbeat << e.doublings
+	for _, timeout := range []time.Duration{least + time.Millisecond, least} {
 		rc.HeartbeatTimeout = timeout
 		if err := e.store.raft.ReloadConfig(rc); err != nil {
 			e.logger.Warn("raft: elections take longer", "error", err)
