@@ -68,6 +68,8 @@ type Leases struct {
 	former  Server // see SetFormer
 	limits  limits
 	bugs    bugs
+	// ticked is the time of the last Tick, and resumed the time of the last Tick that came late. Both are 0 before.
+	ticked, resumed atomic.Int64
 
 	mu    sync.Mutex // guards peers and all but granted of each
 	peers map[Server]*pair
@@ -218,6 +220,10 @@ func (l *Leases) promisedUntil(s Server) Instant {
 
 // Tick asks those for promises whose turn it is.
 func (l *Leases) Tick(now Instant) (letters []Letter) {
+	if l.tickIsLate(now) {
+		l.resumed.Store(int64(now))
+	}
+	l.ticked.Store(int64(now))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for s, p := range l.peers {
@@ -227,6 +233,20 @@ func (l *Leases) Tick(now Instant) (letters []Letter) {
 	}
 	inOrder(letters)
 	return letters
+}
+
+func (l *Leases) tickIsLate(now Instant) bool {
+	ticked := Instant(l.ticked.Load())
+	return ticked != 0 && now-ticked > l.times.Lease/5
+}
+
+// tolerance returns how long a member may be out of touch before it counts as lost. A server that has just stood still has not asked for
+// promises, or not read them, so it does not blame the member yet. That only delays a removal, and prolongs no lease.
+func (l *Leases) tolerance(now Instant) Instant {
+	if resumed := Instant(l.resumed.Load()); l.tickIsLate(now) || resumed != 0 && now-resumed < l.times.touch() {
+		return 5 * l.times.Lease // a server that starves for good still has to remove a dead member
+	}
+	return l.times.Lease / 4
 }
 
 // follows reports whether this server asks the other for a promise whenever it is asked for one. Promises that begin together

@@ -130,7 +130,7 @@ func (g *Group) lost(now Instant) (left []Server) {
 	}
 	primaryLost := false
 	for _, m := range g.members {
-		if m.out() || m.pair.gone.Load() || m.apart >= 0 && now-m.apart >= g.times.Lease/4 {
+		if m.out() || m.pair.gone.Load() || m.apart >= 0 && now-m.apart >= g.leases.tolerance(now) {
 			left = append(left, m.server)
 			primaryLost = primaryLost || m.server == c.Primary
 		}

@@ -3,6 +3,8 @@ package async
 import (
 	"context"
 	"time"
+
+	"weed/internal/task/pause"
 )
 
 // A Clock is the time of the controllers. They start their goroutines through it, and wait through it for anything that may take until a
@@ -58,9 +60,21 @@ func (RealTime) Wait(ctx context.Context, until time.Time, signal <-chan struct{
 	}
 }
 
-// WithTimeout implements Clock.
+// WithTimeout implements Clock. A pause of this master does not use up the time of the server.
 func (RealTime) WithTimeout(ctx context.Context, _ string, d time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, d)
+	ctx, cancel := pause.WithTimeout(ctx, d)
+	return timeout{ctx}, cancel
+}
+
+// timeout ends with the error of an ordinary timeout, by which callers tell a late server from the end of the term.
+type timeout struct{ context.Context }
+
+func (t timeout) Err() error {
+	err := t.Context.Err()
+	if err != nil && pause.TimedOut(t.Context) {
+		return context.DeadlineExceeded
+	}
+	return err
 }
 
 // A Ticker paces the rounds of one goroutine. Like time.Ticker, it keeps its phase, and turns all missed ticks into one tick.

@@ -14,6 +14,9 @@ func TestRefusalsKeepTheirWords(t *testing.T) {
 			continue
 		}
 		row = Table.Explain(row.Kind)
+		if row.Refusal == wire.RefusedLate { // no release has sent its words without the kind
+			continue
+		}
 		if byWords := wire.RefusalOf("", row.Text); row.Refusal != "" && byWords != row.Refusal {
 			t.Errorf("older clients take %q for %q, not for %q", row.Text, byWords, row.Refusal)
 		}
