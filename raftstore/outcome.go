@@ -23,7 +23,7 @@ func (s *Store) Commit(ctx context.Context, command []byte) error {
 		}
 		future := s.raft.Apply(command, 0)
 		switch err := future.Error(); {
-		case errors.Is(err, raft.ErrLeadershipLost) && future.Index() != 0:
+		case errors.Is(err, raft.ErrLeadershipLost) && future.Index() != 0 && s.onDisk != nil:
 			return s.onDisk.awaitOutcome(ctx, &raft.Log{Index: future.Index(), Term: term, Data: command})
 		case err != nil:
 			return s.explain(err)
