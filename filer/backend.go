@@ -8,7 +8,6 @@ import (
 	"sync"
 
 	"github.com/valyala/fasthttp"
-	"golang.org/x/sync/semaphore"
 
 	"weed/client"
 	"weed/filer/internal/buckets"
@@ -25,6 +24,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/objects"
 	"weed/internal/bucket/sse"
+	"weed/internal/http/budget"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
 	"weed/internal/task/outage"
@@ -81,8 +81,10 @@ func (b *Backend) connect() {
 	p.Store, p.Log, p.Now = s, log, b.deps.stamp
 	clock := b.deps.Clock
 	p.Troubles, p.Storeless = outage.NewSet(log), outage.New(log, 0, "the store fails", "the store responds again")
-	b.buffers, p.Windows, p.Small = buffers.New(cfg.BufferBytes), buffers.New(buffers.WindowsBytes), buffers.New(smallReadsBytes)
-	p.Listings, p.Images = semaphore.NewWeighted(httpapi.ListedAtOnce), imaging.NewWorkers()
+	b.buffers, p.Windows = buffers.New(cfg.BufferBytes), buffers.Named(budget.Windows, buffers.WindowsBytes)
+	p.Small = buffers.New(smallReadsBytes)
+	p.Listings, p.ShortListings = budget.NewResponses(httpapi.ListedAtOnce), budget.NewResponses(httpapi.ShortListedAtOnce)
+	p.Images = imaging.NewWorkers()
 
 	p.Chunks = chunks.New(chunks.Config{Store: s, Client: p.Client, Uploads: b.uploads, Buffers: b.buffers, Windows: p.Windows, Log: log,
 		Troubles: p.Troubles, Now: now, Clock: clock, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone, Near: cfg.Near})

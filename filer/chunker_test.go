@@ -14,6 +14,7 @@ import (
 	"weed/filer/internal/httpapi"
 	"weed/filer/objects"
 	"weed/filer/store/storetest/memory"
+	"weed/internal/http/budget"
 )
 
 // stall sends the first bytes of a body, and the rest when resume is closed.
@@ -105,7 +106,7 @@ func TestUploadWithoutMemoryIsBusy(t *testing.T) {
 		defer b.close()
 		b.parts.Windows.Try(buffers.WindowsBytes)
 		_, err = b.parts.Buckets.Blobs().Upload(t.Context(), "photos", "a", strings.NewReader("a"), 1)
-		if row := httpapi.ErrorTable.Find(err); !errors.Is(err, objects.ErrBusy) || row.Status != 503 || row.RetryAfterSeconds == 0 {
+		if row := httpapi.ErrorTable.Find(err); !errors.Is(err, objects.ErrBusy) || !errors.Is(err, budget.Windows) || row.Status != 503 || row.RetryAfterSeconds == 0 {
 			t.Errorf("%v: %+v", err, row)
 		}
 	})

@@ -202,7 +202,7 @@ func TestIndentedListing(t *testing.T) {
 			t.Errorf("%s: %s, want %s", path, got.body, want.String())
 		}
 	}
-	if !x.parts.Listings.TryAcquire(httpapi.ListedAtOnce) {
+	if !x.parts.ShortListings.TryAcquire(httpapi.ShortListedAtOnce) {
 		t.Error("a listing has not left")
 	}
 }

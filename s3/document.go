@@ -3,6 +3,7 @@ package s3
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 
 	"weed/internal/http/httpx"
@@ -45,7 +46,7 @@ func (c *exchange) readDocument(maxBytes int64) (err error) {
 	case errors.Is(err, httpx.ErrTooLarge):
 		return documentTooLarge(maxBytes)
 	case errors.Is(err, httpx.ErrBusy):
-		return s3err.SlowDown.For("too many request documents are in flight")
+		return fmt.Errorf("%w: %w", s3err.SlowDown.For("too many request documents are in flight"), err)
 	case errors.Is(err, httpx.ErrBodyTimeout):
 		return s3err.RequestTimeout
 	case err != nil:

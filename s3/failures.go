@@ -28,7 +28,7 @@ func (c *exchange) kindOfRequest() failures.Request {
 func (c *exchange) noteOutcome(status int, err error) {
 	if guard := c.server.cfg.Guard; status < http.StatusBadRequest || status == http.StatusNotFound {
 		guard.NoteSuccess(c.kindOfRequest())
-	} else if httpx.IsFault(status, err, blameless) {
+	} else if !guard.NoteRefusal(c.http, c.kindOfRequest(), err) && httpx.IsFault(status, err, blameless) {
 		guard.NoteFailure(c.http, c.kindOfRequest(), reply.Cause(err))
 	}
 }

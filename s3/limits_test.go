@@ -94,23 +94,22 @@ func TestCostlyPoliciesRevealNoHiddenBucket(t *testing.T) {
 	}
 }
 
-func TestUnreadListsOfBucketsShareOneBound(t *testing.T) {
+func TestUnreadListsOfBucketsGiveWay(t *testing.T) {
 	g := startWithBuckets(t, 100_000, nil)
-	var unread *http.Response
-	for range 2 { // long names, so that no socket's buffer takes a whole response
-		unread = g.open(g.sign(rootKey, "GET", "/?prefix="+strings.Repeat("a", 50), ""), "")
-		defer unread.Body.Close()
+	open := func() *http.Response { // long names, so that no socket's buffer takes a whole response
+		return g.open(g.sign(rootKey, "GET", "/?prefix="+strings.Repeat("a", 50), ""), "")
 	}
-	g.as(rootKey, "GET", "/?max-buckets=5000", "").want(503, "SlowDown")
+	first, second := open(), open()
+	defer first.Body.Close()
+	defer second.Body.Close()
 	g.as(rootKey, "GET", "/?max-buckets=1000", "").want(200, "<Name>a001000<")
-	if text, err := io.ReadAll(unread.Body); err != nil || bytes.Count(text, []byte("<Bucket>")) != 100_000 || unread.Header.Get("Content-Type") != "application/xml" {
-		t.Fatalf("%d bytes with %v: %v", len(text), unread.Header, err)
+	third := open()
+	defer third.Body.Close()
+	if text, err := io.ReadAll(third.Body); err != nil || bytes.Count(text, []byte("<Bucket>")) != 100_000 || third.Header.Get("Content-Type") != "application/xml" {
+		t.Fatalf("%d bytes with %v: %v", len(text), third.Header, err)
 	}
-	// The server may close the body after the client has read its end.
-	for end := time.Now().Add(time.Minute); g.as(rootKey, "GET", "/?max-buckets=5000", "").status != 200; {
-		if time.Now().After(end) {
-			t.Fatal("a list that was read still counts")
-		}
+	if _, err := io.Copy(io.Discard, io.MultiReader(first.Body, second.Body)); err == nil {
+		t.Error("three long lists were in memory at once")
 	}
 }
 

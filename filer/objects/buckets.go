@@ -23,7 +23,7 @@ type Blobs interface {
 	// Upload makes chunks of what r yields, for an object in a bucket. size is what is expected, -1 if that is not known.
 	Upload(ctx context.Context, bucket, key string, r io.Reader, size int64) (*Upload, error)
 	// Open reads length bytes of chunks that are one after the other, from start on. It never ends early without an
-	// error. The chunks are not deleted before it is closed. Errors: ErrGone.
+	// error. The chunks are not deleted before it is closed, also with a length of 0. Errors: ErrGone.
 	Open(ctx context.Context, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error)
 	// Collect has chunks deleted soon that a change has let go of, and before that parts swept if it has detached any.
 	Collect(detached bool)
@@ -79,7 +79,8 @@ func Open(s store.Store, blobs Blobs, now func() time.Time) (*Buckets, error) {
 // New is Open without access to the store's settings. The buckets read all formats, and write only the first.
 func New(rows store.Buckets, blobs Blobs, now func() time.Time) *Buckets {
 	b := &Buckets{rows: rows, blobs: blobs, machine: now, catalog: catalog{rows: rows, can: capability.OfBuckets(rows)}, crypter: crypter{hashes: newHashes()}}
-	b.contents = contents{blobs: blobs, rows: rows, crypter: &b.crypter, now: b.now}
+	b.contents = contents{blobs: blobs, rows: rows, crypter: &b.crypter, now: b.now,
+		lists: &chunkLists{maxBytes: maxListedBytes, open: map[listKey]*chunkList{}}}
 	b.keys = Keys{crypter: &b.crypter, ringReadAfter: &sync.Map{}, b: b}
 	b.events = Events{queues: b.catalog.can.Queues, written: make(chan struct{}, 1), b: b}
 	return b

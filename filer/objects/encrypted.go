@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"io"
-	"sync/atomic"
 	"time"
 
 	"weed/filer/codec"
@@ -189,8 +188,7 @@ type contents struct {
 	rows    store.Buckets // has the chunks of parts
 	crypter *crypter
 	now     func() time.Time
-
-	listedChunks atomic.Int64 // see maxListedChunks
+	lists   *chunkLists
 }
 
 // upload stores a body, and describes it in o. If o has a veil, its key must be unlocked.

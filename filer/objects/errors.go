@@ -3,6 +3,7 @@ package objects
 import (
 	"errors"
 
+	"weed/filer/internal/buffers"
 	"weed/filer/store"
 )
 
@@ -10,8 +11,8 @@ import (
 var (
 	// ErrUnavailable says that the store did not answer: whether something has changed is unknown.
 	ErrUnavailable = store.ErrUnavailable
-	// ErrBusy says that there was no memory for an upload, or for the read of a very large object. Nothing has changed.
-	ErrBusy = errors.New("too many transfers are in flight: try again in a moment")
+	// ErrBusy says that there was no memory for a transfer. Nothing has changed.
+	ErrBusy = buffers.ErrBusy
 	// ErrNowEncrypted says that the bucket got a default encryption while a plain content was uploaded. Nothing has changed.
 	ErrNowEncrypted = errors.New("the bucket's encryption was enabled during the upload: send the object again")
 	// ErrTooSlow says that an upload took so long that its chunks were given up. Nothing has changed.

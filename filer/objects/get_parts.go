@@ -4,34 +4,43 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"sync/atomic"
+	"time"
 
 	"weed/filer/codec"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
 )
 
-// A read needs about 100 bytes of memory for each of its chunks.
 const (
-	// freeChunks of each read are not counted, so ranges and objects of a few GiB are never refused.
-	freeChunks = 1 << 10
-	// maxListedChunks bounds the other chunks of all reads.
-	maxListedChunks = 1 << 20
-	// maxCountedChunks is the most that one read counts. So an object of any size can be read, and leaves memory for other reads.
-	maxCountedChunks = maxListedChunks / 2
+	// windowChunks is how many chunks a read opens at a time. It holds only these by itself.
+	windowChunks = 256
+	// relistAfter is the least time between two lists of one read. Without it, very large reads would drop each other's lists all the time.
+	relistAfter = time.Minute
 )
 
-// openParts looks up all chunks of a range before it reads the first one. The rows of the parts go away when the object is replaced or
-// deleted, and only the chunks that Blobs.Open has got are kept for the read.
+// lostChecker is a Blobs that remembers lost chunks. With it, a read fails before its first byte.
+type lostChecker interface {
+	CheckLost(ctx context.Context, chunks []codec.Chunk, start, length int64) error
+}
+
+// A partsReader reads a range of a multipart object, window by window.
+type partsReader struct {
+	ctx    context.Context
+	owner  *contents
+	bucket string
+	object *Object
+
+	window      io.ReadCloser // nil between windows
+	start, left int64         // the range after the window
+	list        *chunkList    // nil if the range has only one window
+	listed      time.Time
+}
+
+// openParts opens a range of a multipart object. All its chunks are held before the first byte is read.
 func (c *contents) openParts(ctx context.Context, bucket string, o *Object, start, length int64) (io.ReadCloser, error) {
-	parts, skip := o.partsIn(start, length)
-	r := &partsReader{listed: &c.listedChunks}
-	chunks, err := c.chunksOf(ctx, bucket, o.content.upload, parts, r.reserve)
-	if err == nil {
-		r.ReadCloser, err = c.blobs.Open(ctx, chunks, skip, length)
-	}
-	if err != nil {
-		r.release()
+	r := &partsReader{ctx: ctx, owner: c, bucket: bucket, object: o, start: start, left: length}
+	if err := r.openWindow(); err != nil {
+		_ = r.Close() // nothing was read
 		return nil, err
 	}
 	return r, nil
@@ -58,65 +67,168 @@ func (o *Object) partsIn(start, length int64) (parts []partSize, skip int64) {
 	return parts[:n], skip
 }
 
-// chunksOf returns the chunks of some parts. It calls reserve with their number as the list grows.
-func (c *contents) chunksOf(ctx context.Context, bucket, upload string, parts []partSize, reserve func(int) error) (chunks []codec.Chunk, _ error) {
-	for len(parts) > 0 {
-		first, last := parts[0].number, parts[len(parts)-1].number // unused parts may lie between
-		page, err := c.rows.Rows(ctx, bucket, store.Parts, store.PageOptions{Prefix: upload, From: store.Name{Key: upload, ID: partID(first)},
-			Limit: min(last-first+1, scannedAtOnce), Bodies: true})
-		if err != nil {
-			return nil, err
-		}
-		for i := range page.Rows {
-			row := &page.Rows[i]
-			if len(parts) == 0 || row.Key != upload || PartNumber(row.ID) != parts[0].number {
-				continue // it is not part of the object
+// eachPart visits the parts of the remaining range, as long as visit wants more. skip is where the range begins in the first part.
+func (r *partsReader) eachPart(visit func(number int, chunks []codec.Chunk, skip int64) (more bool, err error)) error {
+	parts, skip := r.object.partsIn(r.start, r.left)
+	rows := partRows{reader: r}
+	for i, p := range parts {
+		chunks, found := r.list.get(p.number)
+		if !found {
+			var err error
+			if chunks, err = rows.chunksOfFirst(parts[i:]); err != nil {
+				return err
 			}
-			part, err := objectOf(row)
-			if err == nil {
-				err = reserve(len(chunks) + len(part.content.chunks))
-			}
-			if err != nil {
-				return nil, err
-			}
-			chunks, parts = append(chunks, part.content.chunks...), parts[1:]
 		}
-		if len(parts) > 0 && parts[0].number == first {
-			return nil, fmt.Errorf("part %d: %w", first, ErrGone)
+		if more, err := visit(p.number, chunks, skip); err != nil || !more {
+			return err
 		}
-	}
-	return chunks, nil
-}
-
-// A partsReader has a share of maxListedChunks until it is closed.
-type partsReader struct {
-	io.ReadCloser
-	listed  *atomic.Int64 // of all reads
-	counted int64
-}
-
-// reserve does not wait, because a download may keep its share for hours.
-func (r *partsReader) reserve(chunks int) error {
-	more := int64(min(chunks-freeChunks, maxCountedChunks)) - r.counted
-	if more <= 0 {
-		return nil
-	}
-	if r.counted += more; r.listed.Add(more) > maxListedChunks {
-		return ErrBusy
+		skip = 0
 	}
 	return nil
 }
 
-func (r *partsReader) release() {
-	r.listed.Add(-r.counted)
-	r.counted = 0
+// partRows reads the rows of parts in ascending order, a page at a time.
+type partRows struct {
+	reader *partsReader
+	page   []store.Row
+}
+
+func (p *partRows) chunksOfFirst(parts []partSize) ([]codec.Chunk, error) {
+	r, upload := p.reader, p.reader.object.content.upload
+	first, last := parts[0].number, parts[len(parts)-1].number
+	name := store.Name{Key: upload, ID: partID(first)}
+	for len(p.page) > 0 && p.page[0].Name != name { // unused parts may lie between
+		p.page = p.page[1:]
+	}
+	if len(p.page) == 0 {
+		page, err := r.owner.rows.Rows(r.ctx, r.bucket, store.Parts,
+			store.PageOptions{Prefix: upload, From: name, Limit: min(last-first+1, windowChunks), Bodies: true})
+		if err != nil {
+			return nil, err
+		}
+		if p.page = page.Rows; len(p.page) == 0 || p.page[0].Name != name {
+			return nil, fmt.Errorf("part %d: %w", first, ErrGone)
+		}
+	}
+	part, err := objectOf(&p.page[0])
+	if err != nil {
+		return nil, err
+	}
+	return part.content.chunks, nil
+}
+
+// openWindow opens the next chunks.
+func (r *partsReader) openWindow() error {
+	var window []codec.Chunk // a copy, so that a paused read does not keep a dropped list in memory
+	var start, end int64
+	err := r.eachPart(func(_ int, chunks []codec.Chunk, skip int64) (bool, error) {
+		for ; len(chunks) > 0 && skip >= chunks[0].Size; chunks = chunks[1:] {
+			skip -= chunks[0].Size
+		}
+		start += skip
+		for _, c := range chunks[:min(len(chunks), windowChunks-len(window))] {
+			window, end = append(window, c), end+c.Size
+		}
+		return len(window) < windowChunks, nil
+	})
+	if err != nil {
+		return err
+	}
+	length := min(end-start, r.left)
+	if length <= 0 && r.left > 0 {
+		return fmt.Errorf("the parts end %d bytes early: %w", r.left, ErrGone)
+	}
+	body, err := r.owner.blobs.Open(r.ctx, window, start, length)
+	if err != nil {
+		return err
+	}
+	r.window, r.start, r.left = body, r.start+length, r.left-length
+	if r.left > 0 && (r.list == nil || r.list.isDropped() && time.Since(r.listed) >= relistAfter) {
+		return r.listRest()
+	}
+	return nil
+}
+
+// listRest adds the parts after the window to the object's list.
+func (r *partsReader) listRest() error {
+	r.leaveList()
+	r.list, r.listed = r.owner.lists.join(listKey{r.bucket, r.object.content.upload, r.object.version}), time.Now()
+	blobs, left := r.owner.blobs, r.left
+	return r.eachPart(func(number int, chunks []codec.Chunk, skip int64) (bool, error) {
+		if checker, ok := blobs.(lostChecker); ok {
+			if err := checker.CheckLost(r.ctx, chunks, skip, left); err != nil {
+				return false, err
+			}
+		}
+		left += skip
+		for i := range chunks {
+			left -= chunks[i].Size
+		}
+		if _, found := r.list.get(number); found {
+			return true, nil
+		}
+		hold, err := blobs.Open(context.Background(), chunks, 0, 0) // it may outlive this request
+		if err != nil {
+			return false, err
+		}
+		r.list.add(number, listedPart{chunks, hold})
+		return !r.list.isDropped(), nil
+	})
+}
+
+func (r *partsReader) leaveList() {
+	if r.list != nil {
+		r.list.leave()
+		r.list = nil
+	}
+}
+
+func (r *partsReader) closeWindow() {
+	if r.window != nil {
+		_ = r.window.Close() // it was only read
+		r.window = nil
+	}
+}
+
+// Read implements io.Reader.
+func (r *partsReader) Read(p []byte) (int, error) {
+	for r.window != nil || r.left > 0 {
+		if r.window == nil {
+			if err := r.openWindow(); err != nil {
+				return 0, err
+			}
+		}
+		n, err := r.window.Read(p)
+		if err != io.EOF {
+			return n, err
+		}
+		if r.closeWindow(); n > 0 {
+			return n, nil
+		}
+	}
+	return 0, io.EOF
 }
 
 // WriteTo implements io.WriterTo, so that the chunks may bypass the memory of this process.
-func (r *partsReader) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, r.ReadCloser) }
+func (r *partsReader) WriteTo(w io.Writer) (sent int64, _ error) {
+	for ; r.window != nil || r.left > 0; r.closeWindow() {
+		if r.window == nil {
+			if err := r.openWindow(); err != nil {
+				return sent, err
+			}
+		}
+		n, err := io.Copy(w, r.window)
+		if sent += n; err != nil {
+			return sent, err
+		}
+	}
+	return sent, nil
+}
 
 // Close implements io.Closer.
 func (r *partsReader) Close() error {
-	r.release()
-	return r.ReadCloser.Close()
+	r.closeWindow()
+	r.leaveList()
+	r.left = 0
+	return nil
 }

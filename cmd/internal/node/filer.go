@@ -164,8 +164,8 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	}
 	if g.serves {
 		cfg.UploadTime, cfg.LifecycleDay, cfg.Gateway = g.uploadTime, g.cfg.LifecycleDay, g.cfg.Bind
-		cfg.BufferBytes = max(cfg.BufferBytes, gatewayBuffers(MemoryLimit()))
-		defer holdHeapRoom()()
+		cfg.BufferBytes = max(cfg.BufferBytes, gatewayBuffers(MemoryLimit(), n.memoryShare))
+		defer holdHeapRoom(n.memoryShare)()
 	}
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
 	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")

@@ -63,11 +63,12 @@ func (f *volumeFlags) fitMemory(limit int64) {
 const gatewayBufferBytes = 80 << 20
 
 // gatewayBuffers returns the memory for a gateway's chunks: an eighth of a limit at most. Spare buffers and garbage can double that.
-func gatewayBuffers(limit int64) int64 {
+// So a process with only a share of the limit uses a quarter of that share at most.
+func gatewayBuffers(limit, share int64) int64 {
 	if limit == 0 {
 		return gatewayBufferBytes
 	}
-	return min(max(limit/8, minUploadMB<<20), gatewayBufferBytes)
+	return min(max(min(limit/8, share/4), minUploadMB<<20), gatewayBufferBytes)
 }
 
 // A spinning disk needs about 16 MiB for each sync to reach its rate, and as much should wait for the next sync.
@@ -83,10 +84,10 @@ const ballastBytes = 32 << 20
 
 // holdHeapRoom makes garbage collections rarer until release is called. Go collects whenever the heap has doubled. A gateway's heap
 // is small, so under load that happens often, and costs a tenth of a small PUT. A higher GOGC would also multiply the
-// large heap of a volume server in the same process. This slice counts as heap, and is never touched.
-func holdHeapRoom() (release func()) {
+// large heap of a volume server in the same process. This slice counts as heap, and is never touched. share is the memory of this process, or 0.
+func holdHeapRoom(share int64) (release func()) {
 	var ballast []byte
-	tight := MemoryLimit() != 0 && MemoryLimit() < 16*ballastBytes
+	tight := share != 0 && share < 16*ballastBytes
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" && !tight { // with a variable the operator has chosen
 		ballast = make([]byte, ballastBytes)
 	}

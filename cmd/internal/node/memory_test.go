@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
+
+	"weed/cmd/internal/memlimit"
 )
 
 func TestRespectMemoryLimit(t *testing.T) {
@@ -46,7 +48,7 @@ func TestUploadsFitMemory(t *testing.T) {
 
 func TestGatewayBuffers(t *testing.T) {
 	for limitMB, wantMB := range map[int64]int64{0: 80, 64: 16, 256: 32, 512: 64, 4096: 80} {
-		if got := gatewayBuffers(limitMB<<20) >> 20; got != wantMB {
+		if got := gatewayBuffers(limitMB<<20, limitMB<<20) >> 20; got != wantMB {
 			t.Errorf("a limit of %d MiB: %d MiB, want %d", limitMB, got, wantMB)
 		}
 	}
@@ -56,6 +58,20 @@ func TestBuffersFollowTheDisks(t *testing.T) {
 	for _, c := range []struct{ limitMB, disks, wantMB int64 }{{0, 8, 256}, {0, 60, 512}, {1024, 8, 64}, {8192, 4, 128}} {
 		if got := diskBuffers(c.limitMB<<20, int(c.disks)) >> 20; got != c.wantMB {
 			t.Errorf("%+v: %d MiB", c, got)
+		}
+	}
+}
+
+// The manual allows four disks in 512 MiB, so full buffers must not count as a shortage there.
+func TestFullBuffersFitIntoTheGatewaysShare(t *testing.T) {
+	const limit, idleBytes, runtimeBytes = 512 << 20, 16 << 20, 16 << 20
+	shares := memlimit.Divide(limit, 3, 4)
+	buffers := max(diskBuffers(limit, 4), gatewayBuffers(limit, shares.First))
+	full := buffers + buffers/4 + buffers/2 // with spare buffers, and the pages of slow uploads
+	heap, shortage := memlimit.Heap{Limit: uint64(shares.First / 10 * 9), Live: uint64(idleBytes + full), Runtime: runtimeBytes}, memlimit.Shortage{Least: shares.Least}
+	for range 5 {
+		if needed := shortage.Needed(heap, limit); needed != 0 {
+			t.Fatalf("buffers of %d MiB need %d MiB", buffers>>20, needed>>20)
 		}
 	}
 }

@@ -83,6 +83,7 @@ type node struct {
 	seaweed     bool
 	secret      *SecretFlag
 	leastMemory int64
+	memoryShare int64 // of this process; 0 without a limit
 	start       *startup
 	// console is the address to which visitors are sent; "" for the leading master's address.
 	console string
@@ -91,6 +92,7 @@ type node struct {
 // parse checks the flags of a process with servers of these roles.
 func (f *nodeFlags) parse(roles ...string) (node, error) {
 	n := node{ip: cli.PlainHost(f.ip), bind: cli.PlainHost(f.bind), version: f.version, seaweed: f.seaweed, secret: &f.secret, leastMemory: f.leastMemory, start: &f.start}
+	n.memoryShare = cmp.Or(f.memoryShare, MemoryLimit())
 	var errs [6]error
 	errs[0] = cli.CheckHost("ip", n.ip, false)
 	if n.bind != "" {

@@ -9,7 +9,6 @@ import (
 
 	"weed/client"
 	"weed/filer/codec"
-	"weed/filer/internal/buffers"
 	"weed/filer/internal/chunks"
 	"weed/filer/objects"
 	"weed/filer/store"
@@ -26,9 +25,6 @@ func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader
 	at := b.placeOf(bucket, key)
 	at.Stripes = b.service.mayStripe(ctx, size)
 	in, err := b.service.Chunks.Write(ctx, r, size, at, b.service.ChunkBytes, chunks.DefaultMime)
-	if errors.Is(err, buffers.ErrBusy) {
-		err = objects.ErrBusy
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -42,6 +38,11 @@ func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, leng
 		err = fmt.Errorf("%w: %w", objects.ErrGone, err)
 	}
 	return body, err
+}
+
+// CheckLost fails if a chunk's shards were lost at its last read, and still are.
+func (b bucketBlobs) CheckLost(ctx context.Context, chunks []codec.Chunk, start, length int64) error {
+	return b.service.Chunks.CheckLost(ctx, chunks, start, length)
 }
 
 // Probe asks whether a blob can be read, and does not wait for a server that is down.

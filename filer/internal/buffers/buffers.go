@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"weed/internal/http/budget"
 	"weed/internal/task/pause"
 )
 
@@ -29,10 +30,11 @@ const (
 // Pool is a bounded amount of memory. Requests wait for it in order. A request must not wait while it holds a buffer that only it can return.
 // Returned buffers are kept for reuse. Spare buffers and buffers in use together never exceed 1.25 times the total.
 type Pool struct {
+	name      budget.Name
 	available *semaphore.Weighted
 	total     int64
 
-	Shortages atomic.Uint64 // counts the calls of Share that got less than they wanted
+	Shortages atomic.Uint64 // counts the callers that got less than they wanted
 	waiting   atomic.Int32  // calls of Get that are waiting
 
 	mu        sync.Mutex
@@ -41,9 +43,12 @@ type Pool struct {
 	allocated int64            // bytes in use and in spare
 }
 
-// New returns a pool of total bytes.
-func New(total int64) *Pool {
-	return &Pool{available: semaphore.NewWeighted(total), total: total, spare: make(map[int][][]byte)}
+// New returns a pool of total bytes for chunks.
+func New(total int64) *Pool { return Named(budget.Chunks, total) }
+
+// Named returns a pool whose refusals name another budget.
+func Named(name budget.Name, total int64) *Pool {
+	return &Pool{name: name, available: semaphore.NewWeighted(total), total: total, spare: make(map[int][][]byte)}
 }
 
 // Get waits up to MaxWait for a buffer of n bytes. The caller must not hold another buffer of this pool.
@@ -59,7 +64,7 @@ func (p *Pool) Get(ctx context.Context, n int) ([]byte, error) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
-		return nil, ErrBusy
+		return nil, p.name.Refuse(ErrBusy)
 	}
 	return p.make(n), nil
 }

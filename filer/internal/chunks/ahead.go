@@ -2,6 +2,7 @@ package chunks
 
 import (
 	"context"
+	"sync"
 	"time"
 )
 
@@ -33,12 +34,12 @@ type readAhead struct {
 
 type request struct {
 	response chan opened
-	weight   int64 // in Store.aheads, unless it is the first request
+	uncount  func() // gives its share of Store.aheads back, once. The first request has no share
 }
 
 // opened is the response for a piece.
 type opened struct {
-	source source // nil if opening failed
+	source source // nil if opening failed, or the response was given up
 	at     time.Time
 }
 
@@ -90,13 +91,39 @@ func (r *Reader) requestAhead(want int) {
 		if n > 0 && !r.owner.aheads.TryAcquire(weight) {
 			return
 		}
-		response := make(chan opened, 1)
-		a.requests = append(a.requests, request{response, weight})
+		q := request{response: make(chan opened)}
+		if n > 0 {
+			q.uncount = sync.OnceFunc(func() { r.owner.aheads.Release(weight) })
+		}
+		a.requests = append(a.requests, q)
 		go func() {
 			d, _ := r.owner.openEarly(r.ctx, p) // move tries again when it gets there, and reports the error
-			response <- opened{d, time.Now()}
+			r.owner.deliver(q, opened{d, time.Now()})
 		}()
 	}
+}
+
+// deliver waits until the read takes a response. A stale response is given up while more than half of the budget is in use. Otherwise a few
+// paused clients would keep all others from reading ahead.
+func (s *Store) deliver(q request, o opened) {
+	const half = maxAheadOfAll * chunkWeight / 2
+	for q.uncount != nil {
+		select {
+		case q.response <- o:
+			return
+		case <-time.After(staleAhead):
+		}
+		if s.aheads.TryAcquire(half) {
+			s.aheads.Release(half)
+			continue
+		}
+		if o.source != nil {
+			_ = o.source.Close()
+		}
+		q.uncount()
+		o.source, q.uncount = nil, nil
+	}
+	q.response <- o
 }
 
 // openEarly is openPiece that computes no fragment. A read that held memory for a later piece could keep its current piece from getting any.
@@ -116,7 +143,7 @@ func (r *Reader) takeAhead() opened {
 	a := &r.ahead
 	o := <-a.requests[0].response
 	if a.requests = a.requests[1:]; len(a.requests) > 0 {
-		r.owner.aheads.Release(a.requests[0].weight)
+		a.requests[0].uncount()
 	}
 	return o
 }

@@ -1,6 +1,7 @@
 package chunks
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -13,8 +14,8 @@ const holdTime, stripeHoldTime = 250 * time.Millisecond, time.Second
 
 // A chunker collects the bytes of one upload into chunks, and passes them to its pipeline.
 //
-// A read from the client never writes directly into a chunk's buffer. So a timer can store the chunk and free the buffer while the client is slow or
-// silent. Such a client then holds only its window.
+// A read from the client never writes directly into a chunk's buffer. So a timer can park or store the chunk and free the buffer while the client is slow or
+// silent.
 type chunker struct {
 	pipeline *pipeline
 	buffers  *buffers.Pool
@@ -25,20 +26,50 @@ type chunker struct {
 	mu        sync.Mutex // guards the fields below, and the calls to the pipeline
 	chunk     *payload   // nil between chunks
 	limit     int        // the length at which it is full
-	size      int64      // bytes written
+	size      int64      // bytes written to chunks
 	want      int64      // size of the next chunk; it follows the client's speed
 	begun     time.Time  // when the current chunk was started
 	shortages uint64     // the pool's shortage count when the current chunk was started
 	timer     *time.Timer
+
+	client        speedometer
+	parked        parked    // empty while there is a chunk
+	pageShortages uint64    // the count of the pages' pool when the client last sent bytes
+	oldest        time.Time // when the first byte arrived that is not sent yet
+	err           error     // of the timer's work
 }
 
 // write adds bytes to the content. It may wait for memory, and for earlier chunks to be stored.
 func (c *chunker) write(ctx context.Context, p []byte) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.err != nil {
+		return c.err
+	}
+	c.client.arrived(len(p))
+	defer func() { c.client.asked, c.pageShortages = time.Now(), c.parked.pool.Shortages.Load() }()
+	if c.chunk == nil && c.parked.bytes == 0 {
+		c.oldest = time.Now()
+	}
+	if c.chunk == nil && c.client.speed != quickSpeed && c.isContended(0) {
+		if c.parked.bytes+int64(len(p)) < c.largest && c.parked.add(p) {
+			if len(c.parked.pages) == 1 {
+				c.checkSoon(ctx)
+			}
+			return nil
+		}
+		if c.client.speed == slowSpeed { // a new client may be quick, and must not get a tiny chunk
+			return c.storeParked(ctx, p)
+		}
+	}
+	return c.unpark(ctx, p, false)
+}
+
+// fill copies bytes into chunks, and sends those that are full. If end is not 0, new buffers need only reach that offset of the content.
+func (c *chunker) fill(ctx context.Context, p []byte, end int64) error {
 	for len(p) > 0 {
 		if c.chunk == nil {
-			if err := c.begin(ctx); err != nil {
+			if err := c.begin(ctx, end); err != nil {
 				return err
 			}
 		}
@@ -54,8 +85,11 @@ func (c *chunker) write(ctx context.Context, p []byte) error {
 }
 
 // begin gets the buffer for the next chunk.
-func (c *chunker) begin(ctx context.Context) (err error) {
+func (c *chunker) begin(ctx context.Context, end int64) (err error) {
 	want, left := c.want, c.declared-c.size
+	if end > 0 {
+		want, left = c.largest, end-c.size
+	}
 	if left > 0 {
 		want = min(want, left)
 	}
@@ -66,24 +100,42 @@ func (c *chunker) begin(ctx context.Context) (err error) {
 		c.limit = cap(c.chunk.data)
 	}
 	c.begun, c.shortages = time.Now(), c.buffers.Shortages.Load()
+	c.checkSoon(ctx)
+	return nil
+}
+
+func (c *chunker) checkSoon(ctx context.Context) {
 	if c.timer == nil {
 		c.timer = time.AfterFunc(min(holdTime, c.fillTime), func() { c.check(ctx) })
 	} else {
 		c.timer.Reset(min(holdTime, c.fillTime))
 	}
-	return nil
 }
 
-// check stores a chunk that is not full yet, if another upload needs its memory or FillTime is over.
+// check parks or stores bytes that do not fill a chunk yet, if another upload needs their memory or FillTime is over.
 func (c *chunker) check(ctx context.Context) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	age := time.Since(c.begun)
-	switch {
-	case c.chunk == nil:
-	case age >= c.fillTime, c.holdsOthersUp(age):
-		c.send(ctx, 2*int64(len(c.chunk.data)))
-	default:
+	if c.timer == nil {
+		return // finish came first
+	}
+	c.client.look()
+	slow, paused, due := c.client.speed == slowSpeed, time.Since(c.client.asked) >= pausedTime, time.Since(c.oldest) >= c.fillTime
+	if slow {
+		c.pipeline.uncount() // it must not shorten the stripes of others
+	}
+	if c.chunk != nil {
+		age, own := time.Since(c.begun), cap(c.chunk.data)
+		needed := c.holdsOthersUp(age)
+		switch {
+		case slow && !due && (needed || c.isContended(own)) && c.park():
+		case due, needed, slow && age >= pausedTime && c.buffers.Crowded(int64(own)):
+			c.send(ctx, 2*int64(len(c.chunk.data)))
+		}
+	} else if c.parked.bytes > 0 && (due || paused && c.parked.pool.ShortSince(c.pageShortages)) {
+		c.err = c.storeParked(ctx, nil)
+	}
+	if c.chunk != nil || c.parked.bytes > 0 || c.pipeline.counted {
 		c.timer.Reset(holdTime)
 	}
 }
@@ -100,17 +152,21 @@ func (c *chunker) holdsOthersUp(age time.Duration) bool {
 // send passes the chunk to the pipeline, and sets the size of the next chunk.
 func (c *chunker) send(ctx context.Context, next int64) {
 	c.pipeline.send(ctx, c.chunk)
-	c.chunk, c.want = nil, min(next, c.largest)
+	c.chunk, c.want, c.oldest = nil, min(next, c.largest), time.Now()
 }
 
-// finish returns the last chunk, nil if all were sent. The caller gives its buffer back.
-func (c *chunker) finish() *payload {
+// finish returns the last chunk, nil if all were sent. The caller gives its buffer back, also after an error. err is the upload's error so far.
+func (c *chunker) finish(ctx context.Context, err error) (*payload, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if err = cmp.Or(err, c.err); err == nil {
+		err = c.unpark(ctx, nil, true)
+	}
+	c.parked.truncate(0)
 	if c.timer != nil {
 		c.timer.Stop()
 	}
 	last := c.chunk
-	c.chunk = nil
-	return last
+	c.chunk, c.timer = nil, nil
+	return last, err
 }

@@ -126,12 +126,32 @@ func TestReadAhead(t *testing.T) {
 			t.Errorf("%d chunks were read for 10", server.opened.Load())
 		}
 	})
+	run("paused clients leave it to others", readTime, func(t *testing.T, _ *slowServer, read func(int, time.Duration) *Reader) {
+		var paused []*Reader
+		for range 200 {
+			paused = append(paused, read(4, 0))
+		}
+		<-time.After(2 * staleAhead)
+		began := time.Now()
+		if read(count, 0).Close(); time.Since(began) > count*readTime/4 {
+			t.Errorf("a read took %v", time.Since(began))
+		}
+		buf := make([]byte, slowChunkBytes)
+		for _, r := range paused {
+			for key := byte(5); key < 15; key++ {
+				if _, err := io.ReadFull(r, buf); err != nil || buf[0] != key {
+					t.Errorf("chunk %d in place of %d: %v", buf[0], key, err)
+				}
+			}
+			r.Close()
+		}
+	})
 	run("all reads share a budget", readTime, func(t *testing.T, server *slowServer, read func(int, time.Duration) *Reader) {
 		const readers = 20
 		for range readers {
 			defer read(10, 0).Close()
 		}
-		if open := server.open.Load(); open != readers+maxAheadOfAll { // each has read its current chunk to the end
+		if open := server.open.Load(); open > readers+maxAheadOfAll { // each has read its current chunk to the end
 			t.Errorf("%d chunks are open", open)
 		}
 	})

@@ -3,9 +3,11 @@ package chunks
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"weed/client"
+	"weed/filer/codec"
 	"weed/internal/blob"
 )
 
@@ -55,4 +57,12 @@ func (s *Store) checkLost(ctx context.Context, pieces []piece) error {
 		}
 	}
 	return nil
+}
+
+// CheckLost is checkLost for a range that is opened later.
+func (s *Store) CheckLost(ctx context.Context, chunks []codec.Chunk, start, length int64) error {
+	if !slices.ContainsFunc(chunks, func(c codec.Chunk) bool { return s.lost.has(c.FID) }) {
+		return nil
+	}
+	return s.checkLost(ctx, piecesOf(chunks, start, length))
 }

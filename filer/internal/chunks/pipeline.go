@@ -122,9 +122,10 @@ func (v *pipeline) send(ctx context.Context, content *payload) {
 	})
 }
 
-// close ends the upload's share of the memory.
-func (v *pipeline) close() {
+// uncount ends the upload's share of the memory, until its next stripe.
+func (v *pipeline) uncount() {
 	if v.counted {
+		v.counted = false
 		v.owner.stripes.uploads.Add(-1)
 	}
 }

@@ -104,14 +104,7 @@ func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, len
 	r.span.Enter(live.Blobs)
 	defer r.span.Leave(live.Blobs)
 	r.ctx, r.cancel = context.WithCancel(ctx)
-	var at int64
-	for i := range chunks {
-		c := &chunks[i]
-		if from := max(start, at); from < at+c.Size && from < start+length {
-			r.pieces = append(r.pieces, piece{chunk: c, offset: c.Skip + from - at, length: min(at+c.Size, start+length) - from})
-		}
-		at += c.Size
-	}
+	r.pieces = piecesOf(chunks, start, length)
 	if len(r.pieces) == 0 {
 		return r, nil
 	}
@@ -124,6 +117,18 @@ func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, len
 		return nil, err
 	}
 	return r, nil
+}
+
+func piecesOf(chunks []codec.Chunk, start, length int64) (pieces []piece) {
+	var at int64
+	for i := range chunks {
+		c := &chunks[i]
+		if from := max(start, at); from < at+c.Size && from < start+length {
+			pieces = append(pieces, piece{chunk: c, offset: c.Skip + from - at, length: min(at+c.Size, start+length) - from})
+		}
+		at += c.Size
+	}
+	return pieces
 }
 
 // openPiece asks for the bytes of a piece.

@@ -14,6 +14,7 @@ import (
 	"weed/filer/internal/buffers"
 	"weed/filer/store"
 	"weed/internal/cluster/trustedtime"
+	"weed/internal/http/budget"
 	"weed/internal/meta/capability"
 	"weed/internal/task/lanes"
 	"weed/internal/task/outage"
@@ -59,6 +60,7 @@ type Store struct {
 	lost          lostChunks
 	marks         atomic.Pointer[Marks]
 
+	pages     *buffers.Pool // for the bytes of slow uploads
 	stripes   *stripeMemory
 	stallTime time.Duration // shorter in tests
 	computing *buffers.Pool // for fragments that reads compute, so that these do not wait for uploads
@@ -72,7 +74,8 @@ type Store struct {
 func New(cfg Config) *Store {
 	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers(),
 		aheads: semaphore.NewWeighted(maxAheadOfAll * chunkWeight), stripes: newStripeMemory(cfg.Buffers), stallTime: stallTime,
-		computing: buffers.New(max(cfg.Buffers.Total()/4, leastComputeBytes)), suspects: make(chan suspect, maxSuspects),
+		pages:     buffers.New(cfg.Buffers.Total() / 2),
+		computing: buffers.Named(budget.Fragments, max(cfg.Buffers.Total()/4, leastComputeBytes)), suspects: make(chan suspect, maxSuspects),
 		late: lateServers{after: lateAfter, limit: pause.Limit, tried: map[string]time.Time{}}}
 	s.life, s.end = context.WithCancel(context.Background())
 	s.drops = newDropper(s)

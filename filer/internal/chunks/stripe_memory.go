@@ -19,7 +19,7 @@ type stripeMemory struct {
 	total     int64
 	available *semaphore.Weighted
 
-	uploads atomic.Int64 // that write stripes
+	uploads atomic.Int64 // that write stripes, and are not slow
 	waiting atomic.Int32
 }
 

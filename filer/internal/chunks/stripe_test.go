@@ -63,7 +63,7 @@ func items(chunks []codec.Chunk) (lengths []int) {
 
 func wantNoMemoryInUse(t *testing.T, s *Store) {
 	t.Helper()
-	if !s.cfg.Buffers.Idle() || !s.computing.Idle() || s.stripes.uploads.Load() != 0 || !s.stripes.available.TryAcquire(s.stripes.total) ||
+	if !s.cfg.Buffers.Idle() || !s.computing.Idle() || !s.pages.Idle() || s.stripes.uploads.Load() != 0 || !s.stripes.available.TryAcquire(s.stripes.total) ||
 		!s.aheads.TryAcquire(maxAheadOfAll*chunkWeight) {
 		t.Error("a budget is still in use")
 	}

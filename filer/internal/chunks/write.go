@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"time"
 
 	"weed/filer/codec"
 	"weed/filer/internal/buffers"
@@ -145,19 +146,21 @@ func (s *Store) writeLarge(ctx context.Context, w *window, declared int64, hashe
 	defer cancel()
 	v := &pipeline{owner: s, at: at, chunkBytes: chunkBytes, cancel: cancel, landed: make(chan struct{}, uploadsAtOnce), sums: s.digestsFor(hashes)}
 	v.at.large = true
-	defer v.close()
+	defer v.uncount()
 	largest := chunkBytes
 	if at.Stripes {
 		largest = max(chunkBytes, stripe.MaxBytes)
 	}
-	c := &chunker{pipeline: v, buffers: s.cfg.Buffers, largest: largest, want: largest, declared: declared, fillTime: s.cfg.FillTime}
+	c := &chunker{pipeline: v, buffers: s.cfg.Buffers, largest: largest, want: largest, declared: declared, fillTime: s.cfg.FillTime,
+		parked: parked{pool: s.pages}, client: speedometer{asked: time.Now()}}
 	err := c.write(ctx, w.data)
 	for err == nil && !w.ended {
 		if err = w.fill(); err == nil {
 			err = c.write(ctx, w.data)
 		}
 	}
-	switch last := c.finish(); {
+	last, err := c.finish(ctx, err)
+	switch {
 	case last == nil:
 	case err != nil:
 		last.release()

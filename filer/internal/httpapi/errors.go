@@ -127,7 +127,6 @@ var ErrorTable = httpx.ErrorTable{
 	{Kind: errListing, Status: http.StatusForbidden},
 	{Kind: tree.ErrTooManyParts, Status: http.StatusRequestEntityTooLarge},
 	{Kind: buffers.ErrBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
-	{Kind: objects.ErrBusy, Status: http.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: tree.ErrNothing, Status: http.StatusNotFound},
 	{Kind: blob.ErrMalformed, Status: http.StatusBadRequest},
 	{Kind: upload.ErrMalformed, Status: http.StatusBadRequest},

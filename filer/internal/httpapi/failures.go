@@ -18,7 +18,7 @@ import (
 
 // blameless are the errors with a status of 5xx that a healthy store gives: to a client that is too quick or too slow, or that exceeds
 // its quota, or whose bucket has just changed, or during a stop.
-var blameless = []error{objects.ErrBusy, objects.ErrQuota, objects.ErrQueueFull, objects.ErrConverting, objects.ErrNowEncrypted, imaging.ErrBusy, buffers.ErrBusy,
+var blameless = []error{objects.ErrQuota, objects.ErrQueueFull, objects.ErrConverting, objects.ErrNowEncrypted, imaging.ErrBusy, buffers.ErrBusy,
 	client.ErrSlowDown, store.ErrClaimLost, store.ErrClosed, context.Canceled}
 
 // kindOfRequest returns false for the pages of tools and probes. Those say nothing about what clients get.
@@ -37,7 +37,8 @@ func (a *Server) noteFailure(r *call, row *httpx.ErrorRow, err error) {
 	if errors.Is(err, client.ErrNoFreeVolumes) && r.mayHaveChosenPlace() {
 		return // the place may be impossible. The masters count the failure if it is the default place
 	}
-	if kind, isOfClient := r.kindOfRequest(); isOfClient && httpx.IsFault(row.Status, err, blameless) {
+	kind, isOfClient := r.kindOfRequest()
+	if isOfClient && !a.cfg.Guard.NoteRefusal(r.http, kind, err) && httpx.IsFault(row.Status, err, blameless) {
 		a.cfg.Guard.NoteFailure(r.http, kind, row.Cause())
 	}
 }

@@ -52,6 +52,7 @@ func (a readRoutes) sendResized(r *call, path store.Path, e *tree.Entry) (bool, 
 		return false, err
 	}
 	a.Chunks.CountRead(len(data))
+	release = a.Images.Watch(httpx.CutIfSlow(r.http), release)
 	s.size, s.release = int64(len(data)), release
 	s.open = func(start, length int64) (io.ReadCloser, error) {
 		return io.NopCloser(bytes.NewReader(data[start : start+length])), nil

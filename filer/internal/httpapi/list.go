@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"weed/filer/internal/dump"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/http/budget"
 	"weed/internal/http/httpx"
 	"weed/internal/task/outage"
 )
@@ -21,8 +23,11 @@ import (
 const (
 	defaultListLimit = 100
 
-	// ListedAtOnce bounds the entries that all running listings together may request.
+	// ListedAtOnce bounds the entries that all long listings together may request.
 	ListedAtOnce = 1_000_000
+	// ShortListedAtOnce is the same for listings of up to shortListing entries, which never wait for long listings.
+	ShortListedAtOnce = 250_000
+	shortListing      = max(1000, tree.MaxBatch)
 
 	// noLimit stands for all entries.
 	noLimit = math.MaxInt / 2
@@ -81,7 +86,7 @@ func (a readRoutes) list(r *call, dir store.Path, walk walker) error {
 	if asPage {
 		held = min(held, tree.MaxBatch)
 	}
-	leave, err := a.enterListing(r.ctx, held)
+	leave, err := a.enterListing(r, held)
 	if err != nil {
 		return err
 	}
@@ -110,16 +115,17 @@ func (a *Server) produce(r *call, path store.Path, write func(*bufio.Writer) err
 
 // enterListing waits until a listing of this size may start. Listings are limited because each keeps data for its entries in memory until the client
 // has read the response.
-func (a readRoutes) enterListing(ctx context.Context, entries int) (leave func(), err error) {
-	limited, cancel := context.WithTimeout(ctx, buffers.MaxWait)
-	defer cancel()
-	if a.Listings.Acquire(limited, int64(entries)) != nil {
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
-		}
-		return nil, buffers.ErrBusy
+func (a readRoutes) enterListing(r *call, entries int) (leave func(), err error) {
+	all := a.Listings
+	if entries <= shortListing {
+		all = a.ShortListings
 	}
-	return func() { a.Listings.Release(int64(entries)) }, nil
+	limited, cancel := context.WithTimeout(r.ctx, buffers.MaxWait)
+	defer cancel()
+	if all.Acquire(limited, int64(entries)) != nil {
+		return nil, cmp.Or(r.ctx.Err(), budget.Listings.Refuse(buffers.ErrBusy))
+	}
+	return all.Watch(httpx.CutIfSlow(r.http), func() { all.Release(int64(entries)) }), nil
 }
 
 func (l listing) writeJSON(ctx context.Context, out *bufio.Writer) error {

@@ -8,7 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/valyala/fasthttp"
-	"golang.org/x/sync/semaphore"
 
 	"weed/client"
 	"weed/filer/internal/buckets"
@@ -21,6 +20,7 @@ import (
 	links "weed/filer/internal/sites"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/http/budget"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
 	"weed/internal/meta/capability"
@@ -54,10 +54,11 @@ type Parts struct {
 	Targets *notify.Targets
 	Sites   *links.Service
 
-	Windows  *buffers.Pool       // memory that request bodies are read into
-	Small    *buffers.Pool       // memory for reads of small files; separate, so that uploads can't block those reads
-	Listings *semaphore.Weighted // a budget of ListedAtOnce entries
-	Images   *imaging.Workers
+	Windows       *buffers.Pool     // memory that request bodies are read into
+	Small         *buffers.Pool     // memory for reads of small files; separate, so that uploads can't block those reads
+	Listings      *budget.Responses // of ListedAtOnce entries
+	ShortListings *budget.Responses // of ShortListedAtOnce entries
+	Images        *imaging.Workers
 
 	Log       *slog.Logger
 	Troubles  *outage.Set    // deduplicates the log lines of recurring failures

@@ -28,12 +28,15 @@ type Disk struct {
 
 	mu     sync.Mutex
 	blobs  map[blob.FileID][]byte
+	held   map[*reading]bool
 	volume blob.VolumeID // of the last filer
 	lost   blob.VolumeID // and all volumes below it
 }
 
 // NewDisk returns an empty disk.
-func NewDisk() *Disk { return &Disk{ChunkBytes: chunkBytes, blobs: map[blob.FileID][]byte{}} }
+func NewDisk() *Disk {
+	return &Disk{ChunkBytes: chunkBytes, blobs: map[blob.FileID][]byte{}, held: map[*reading]bool{}}
+}
 
 // Len returns the number of blobs.
 func (d *Disk) Len() int {
@@ -48,6 +51,7 @@ func (d *Disk) LoseVolumes() {
 	defer d.mu.Unlock()
 	d.lost = d.volume
 	clear(d.blobs)
+	clear(d.held)
 }
 
 // filer uploads to fids of one claim.
@@ -112,14 +116,42 @@ func (f *filer) Open(_ context.Context, chunks []codec.Chunk, start, length int6
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
 	var all []byte
+	r := &reading{disk: f.disk, blobs: map[blob.FileID][]byte{}}
 	for _, c := range chunks {
-		data, ok := f.disk.blobs[c.FID]
+		data, ok := f.disk.findLocked(c.FID)
 		if !ok {
 			return nil, fmt.Errorf("%s: %w", c.FID, objects.ErrGone)
 		}
-		all = append(all, data...)
+		all, r.blobs[c.FID] = append(all, data...), data
 	}
-	return io.NopCloser(bytes.NewReader(all[start : start+length])), nil
+	r.Reader, f.disk.held[r] = bytes.NewReader(all[start:start+length]), true
+	return r, nil
+}
+
+// A reading keeps its blobs readable until it is closed, also if they are deleted.
+type reading struct {
+	io.Reader
+	disk  *Disk
+	blobs map[blob.FileID][]byte
+}
+
+func (r *reading) Close() error {
+	r.disk.mu.Lock()
+	defer r.disk.mu.Unlock()
+	delete(r.disk.held, r)
+	return nil
+}
+
+func (d *Disk) findLocked(fid blob.FileID) ([]byte, bool) {
+	if data, ok := d.blobs[fid]; ok {
+		return data, true
+	}
+	for r := range d.held {
+		if data, ok := r.blobs[fid]; ok {
+			return data, true
+		}
+	}
+	return nil, false
 }
 
 // Probe reports a volume that is lost.

@@ -5,12 +5,16 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weed/internal/http/budget"
 )
 
 const (
 	defaultBudgetBytes = 256 << 20
 	defaultBudgetWait  = 3 * time.Second
 )
+
+var errUsedUp = budget.Bodies.Refuse(ErrBusy)
 
 // A Budget bounds the memory of all bodies in flight. Besides, a quarter of it may lie ready for reuse, so
 // the process holds at most 1.25 times the budget for bodies.
@@ -143,7 +147,7 @@ func (b *Budget) await(c *claim, n int64) error {
 	}
 	b.mu.Lock()
 	if b.removeLocked(w) {
-		w.ready <- ErrBusy
+		w.ready <- errUsedUp
 		b.grantLocked() // it may have been in the way
 	}
 	b.mu.Unlock()
@@ -179,7 +183,7 @@ func (b *Budget) grantLocked() {
 	if held == b.InUse() {
 		victim := b.growers[len(b.growers)-1]
 		b.removeLocked(victim)
-		victim.ready <- ErrBusy // its release comes back here
+		victim.ready <- errUsedUp // its release comes back here
 	}
 }
 

@@ -266,6 +266,7 @@ func (s *Server) welcome(nc net.Conn) {
 		s.conns[c] = struct{}{}
 	}
 	s.mu.Unlock()
+	s.noteConnection(c, full)
 	if full {
 		c.out.Leave()
 		s.watch.Crowded()

@@ -1,13 +1,15 @@
 package httpx
 
 import (
+	"errors"
+	"fmt"
 	"io"
 
 	"github.com/valyala/fasthttp"
 )
 
 // Stream returns the request's body as it arrives, for handlers that pass it on; nil if there is none. Its errors are
-// those of the connection: os.ErrDeadlineExceeded for a client that stalls, io.ErrUnexpectedEOF for one that is gone.
+// those of the connection: os.ErrDeadlineExceeded for a client that stalls, io.ErrUnexpectedEOF for one that is gone or sends a malformed chunk.
 func Stream(ctx *fasthttp.RequestCtx) io.Reader {
 	r := ctx.RequestBodyStream()
 	if r == nil {
@@ -34,6 +36,8 @@ func (s *stream) Read(p []byte) (int, error) {
 	n, err := s.r.Read(p)
 	if err == io.EOF {
 		s.conn.unread = false
+	} else if err != nil && !isTimeout(err) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		err = fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err) // a malformed chunk or a reset is no fault of the server
 	}
 	s.left = s.conn.srv.clock.now()
 	return n, err
@@ -45,4 +49,12 @@ func Hurry(ctx *fasthttp.RequestCtx) {
 	if c, ok := connOf(ctx.Conn()); ok {
 		c.out.Hurry(true)
 	}
+}
+
+// CutIfSlow returns the function with which a budget.Responses ends this response.
+func CutIfSlow(ctx *fasthttp.RequestCtx) func() {
+	if c, ok := connOf(ctx.Conn()); ok {
+		return c.out.CutIfSlow()
+	}
+	return func() {}
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/semaphore"
+
+	"weed/internal/http/budget"
 )
 
 const (
@@ -37,13 +39,15 @@ var (
 	ErrSlow  = errors.New("the picture takes too long to decode: ask for it without width and height")
 )
 
+var errUsedUp = budget.Pictures.Refuse(ErrBusy)
+
 // ErrRequest says that a width, a height or a mode can't be read.
 var ErrRequest = errors.New("malformed parameter")
 
 // Workers carry out plans, one for each processor at a time, in bounded memory.
 type Workers struct {
 	slots   *semaphore.Weighted // one for each processor
-	bytes   *semaphore.Weighted
+	bytes   *budget.Responses
 	claimed atomic.Int64 // of bytes
 	waiting atomic.Int32
 }
@@ -52,7 +56,7 @@ type Workers struct {
 func NewWorkers() *Workers {
 	return &Workers{
 		slots: semaphore.NewWeighted(int64(runtime.GOMAXPROCS(0))),
-		bytes: semaphore.NewWeighted(workBytes),
+		bytes: budget.NewResponses(workBytes),
 	}
 }
 
@@ -89,21 +93,26 @@ func (w *Workers) Make(plan Plan, source io.Reader) (data []byte, release func()
 	return data, func() { w.release(kept) }, nil
 }
 
+// Watch is budget.Responses.Watch for a result that is sent to a client.
+func (w *Workers) Watch(cutIfSlow, release func()) (end func()) {
+	return w.bytes.Watch(cutIfSlow, release)
+}
+
 // acquire waits for a slot and for memory. Those that hold a slot wait only for memory, and those that hold memory end.
 func (w *Workers) acquire(cost int64) error {
 	if w.waiting.Add(1) > maxWaiting {
 		w.waiting.Add(-1)
-		return ErrBusy
+		return errUsedUp
 	}
 	defer w.waiting.Add(-1)
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	if w.slots.Acquire(ctx, 1) != nil {
-		return ErrBusy
+		return errUsedUp
 	}
 	if w.bytes.Acquire(ctx, cost) != nil {
 		w.slots.Release(1)
-		return ErrBusy
+		return errUsedUp
 	}
 	w.claimed.Add(cost)
 	return nil

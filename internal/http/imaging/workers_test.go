@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weed/internal/http/budget"
 )
 
 func TestWorkersWaitForTheirTurn(t *testing.T) {
@@ -78,6 +80,24 @@ func TestLargePicturesOneAfterTheOther(t *testing.T) {
 			if grown := resident() - before; grown > plan.CostBytes()/2 {
 				t.Errorf("%d bytes are left of a picture of %d", grown, plan.CostBytes())
 			}
+		}
+	})
+}
+
+func TestUnreadPicturesGiveWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w, cut := NewWorkers(), make(chan struct{})
+		if err := w.acquire(workBytes); err != nil {
+			t.Fatal(err)
+		}
+		w.slots.Release(1)
+		if err := w.acquire(1); !errors.Is(err, budget.Pictures) {
+			t.Errorf("without memory: %v", err)
+		}
+		end := w.Watch(func() { close(cut) }, func() { w.release(workBytes) })
+		go func() { <-cut; end() }()
+		if err := w.acquire(1); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -7,6 +7,7 @@
 //
 //   - The client is gone: several packets in a row and the whole idle time have passed without an answer.
 //   - It has taken nothing for the idle time, and its place is needed: see Watch.Crowded and Conn.Hurry.
+//   - It is slow, and another request is waiting for the memory of its response: see Conn.CutIfSlow.
 //
 // A paused reader costs its connection, the goroutine that writes, and the kernel's send queue. While the window is
 // closed the kernel probes less and less often, every two minutes at last, so a client that disappears in a long pause
@@ -145,6 +146,26 @@ func (c *Conn) judge(needed bool) bool {
 		c.write, c.acked, c.quiet = began, s.Acked, now
 	}
 	return ok && s.gone(c.watch.idle) || needed && now.Sub(c.quiet) >= c.watch.idle
+}
+
+// A client is slow if it takes less than slowBytes in slowTime.
+const slowBytes, slowTime = 64 << 10, 500 * time.Millisecond
+
+// CutIfSlow returns a function that breaks off the write in flight if the client has been slow since an earlier call. Calls must not overlap.
+func (c *Conn) CutIfSlow() func() {
+	var since time.Time
+	var acked uint64
+	return func() {
+		s, _ := c.watch.read(c.raw) // without the kernel's figures, a write that is always in flight counts as slow
+		switch now := c.watch.now(); {
+		case c.began.Load() == 0: // the client is waiting for the server
+			since = time.Time{}
+		case since.IsZero() || s.Acked-acked >= slowBytes:
+			since, acked = now, s.Acked
+		case now.Sub(since) >= slowTime:
+			c.cut()
+		}
+	}
 }
 
 // cut makes the write that is under way fail with os.ErrDeadlineExceeded. What waits in the kernel is dropped with the

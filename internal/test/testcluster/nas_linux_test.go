@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 
@@ -235,6 +236,30 @@ func TestStatusNamesAShortageOfMemory(t *testing.T) {
 		n.mount("mount", "--bind", meminfo, "/proc/meminfo")
 		n.start(n.machine, 3, "-secretFile="+n.secret)
 		n.awaitVerdict(n.machine, 1, "is short of memory: it has 256.0 MiB, and needs about 512.0 MiB")
+	})
+}
+
+func TestFourDisksFitInto512MiB(t *testing.T) {
+	onNAS(t, func(n nas) {
+		meminfo := filepath.Join(t.TempDir(), "meminfo")
+		n.must(os.WriteFile(meminfo, []byte("MemTotal: 524288 kB\n"), 0o644))
+		n.mount("mount", "--bind", meminfo, "/proc/meminfo")
+		n.start(n.machine, 4, "-secretFile="+n.secret)
+		n.store(1)
+		n.awaitVerdict(n.machine, 0)
+		content := strings.Repeat(n.content, 16)
+		var uploads sync.WaitGroup
+		for i := range 30 {
+			uploads.Go(func() {
+				if err := n.do(http.MethodPut, fmt.Sprint("/nas/", i), content).Want(http.StatusOK); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		uploads.Wait()
+		if o := n.get(wire.PathOverview); strings.Contains(o, `"neededBytes"`) {
+			t.Errorf("the store asks for more memory: %s", o)
+		}
 	})
 }
 

@@ -4,11 +4,11 @@ package bucket
 
 import (
 	"context"
-	"sync/atomic"
 	"time"
 
 	"weed/filer/objects"
 	"weed/internal/bucket/events"
+	"weed/internal/http/budget"
 	"weed/s3/internal/call"
 	"weed/s3/internal/grants"
 	"weed/s3/internal/rights"
@@ -25,11 +25,12 @@ type Handlers struct {
 	Ownership string        // of new buckets that ask for none
 	SlowAfter time.Duration // how long a client hears nothing of a slow rewind
 
-	listed atomic.Int64 // see maxListedAtOnce
+	listed *budget.Responses // see maxListedAtOnce
 }
 
 // Operations returns the operations of this package.
 func (h *Handlers) Operations() call.Operations {
+	h.listed = budget.NewResponses(maxListedAtOnce)
 	return call.Operations{
 		request.ListBuckets:  {Serve: h.listBuckets, Judges: true},
 		request.CreateBucket: {Serve: h.createBucket, MaxDocument: xmlbody.MaxConfigBytes, Confirms: rights.OfBody},

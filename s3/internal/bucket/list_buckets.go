@@ -2,10 +2,13 @@ package bucket
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"strconv"
-	"sync/atomic"
+	"sync"
+	"time"
 
+	"weed/internal/http/budget"
 	"weed/s3/access"
 	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
@@ -22,6 +25,8 @@ const (
 	maxUnpaged = 100_000
 	// maxListedAtOnce bounds the entries in all responses together, to about 50 MB. The first arg.MaxListed entries of a response do not count.
 	maxListedAtOnce = 2 * maxUnpaged
+	// listWait is long enough to disconnect slow clients. It is short, because lists that grow may be waiting for each other.
+	listWait = 3 * time.Second
 )
 
 // listBuckets lists the buckets that the client has a right in.
@@ -40,7 +45,7 @@ func (h *Handlers) listBuckets(c *call.Request) error {
 				With("ArgumentName", "max-buckets").With("ArgumentValue", text)
 		}
 	}
-	list := &bucketList{all: &h.listed}
+	list := &bucketList{all: h.listed}
 	answer, err := h.visibleBuckets(c, limit, list.reserve)
 	if err != nil {
 		list.release()
@@ -51,13 +56,14 @@ func (h *Handlers) listBuckets(c *call.Request) error {
 		return c.Reply.XML(document)
 	}
 	list.Reader = bytes.NewReader(document)
+	list.end = sync.OnceFunc(h.listed.Watch(c.Reply.CutIfSlow(), list.release))
 	c.Reply.Set("Content-Type", "application/xml")
 	c.Reply.Stream(list, int64(len(document)))
 	return nil
 }
 
 // visibleBuckets returns up to limit buckets. It calls reserve for each entry that counts against maxListedAtOnce.
-func (h *Handlers) visibleBuckets(c *call.Request, limit int, reserve func() bool) (*xmlbody.Buckets, error) {
+func (h *Handlers) visibleBuckets(c *call.Request, limit int, reserve func(context.Context) bool) (*xmlbody.Buckets, error) {
 	answer := &xmlbody.Buckets{Owner: reply.Owner(c.Who.Account), Prefix: c.Params.Get("prefix")}
 	region := c.Params.Get("bucket-region")
 	c.Who = c.Who.ForMany()
@@ -76,8 +82,9 @@ func (h *Handlers) visibleBuckets(c *call.Request, limit int, reserve func() boo
 			case len(answer.List) == limit: // there is one more
 				answer.Next = answer.List[limit-1].Name
 				return answer, nil
-			case len(answer.List) >= arg.MaxListed && !reserve():
-				return nil, s3err.SlowDown.For("too many long lists of buckets are in flight: try again, or ask for pages with max-buckets=%d", arg.MaxListed)
+			case len(answer.List) >= arg.MaxListed && !reserve(c.Ctx):
+				return nil, budget.BucketLists.Refuse(
+					s3err.SlowDown.For("too many long lists of buckets are in flight: try again, or ask for pages with max-buckets=%d", arg.MaxListed))
 			default:
 				answer.List = append(answer.List, xmlbody.Bucket{Name: b.Name, Created: b.Created, Region: b.Region()})
 			}
@@ -91,21 +98,26 @@ func (h *Handlers) visibleBuckets(c *call.Request, limit int, reserve func() boo
 // A bucketList is the body of a long response. It counts against maxListedAtOnce until the client has read it.
 type bucketList struct {
 	io.Reader
-	all      *atomic.Int64 // the entries of all responses
+	all      *budget.Responses // the entries of all responses
 	reserved int64
+	end      func()
 }
 
-func (l *bucketList) reserve() bool {
+func (l *bucketList) reserve(ctx context.Context) bool {
+	if !l.all.TryAcquire(1) {
+		ctx, cancel := context.WithTimeout(ctx, listWait)
+		defer cancel()
+		if l.all.Acquire(ctx, 1) != nil {
+			return false
+		}
+	}
 	l.reserved++
-	return l.all.Add(1) <= maxListedAtOnce
+	return true
 }
 
-func (l *bucketList) release() {
-	l.all.Add(-l.reserved)
-	l.reserved = 0
-}
+func (l *bucketList) release() { l.all.Release(l.reserved) }
 
 func (l *bucketList) Close() error {
-	l.release()
+	l.end()
 	return nil
 }

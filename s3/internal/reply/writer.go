@@ -12,6 +12,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/http/field"
 	"weed/internal/http/httprange"
+	"weed/internal/http/httpx"
 	"weed/s3/xmlbody"
 )
 
@@ -98,3 +99,6 @@ func (w *Writer) Stream(body io.ReadCloser, length int64) {
 	}
 	w.http.Response.SetBodyStream(body, int(length))
 }
+
+// CutIfSlow is httpx.CutIfSlow for this response.
+func (w *Writer) CutIfSlow() func() { return httpx.CutIfSlow(w.http) }

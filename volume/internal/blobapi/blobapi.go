@@ -75,8 +75,9 @@ func New(cfg Config, node *core.Node, masters Masters, healer Healer, metrics *C
 
 func (s *Handler) fail(ctx *fasthttp.RequestCtx, err error) {
 	// Another server tries the other copies, and counts the failure itself if its client gets it.
-	if row := httperr.Table.Find(err); httpx.IsFault(row.Status, err, httperr.Blameless) && !httpx.Trusted(ctx) {
-		s.node.Guard.NoteFailure(ctx, failures.Request{Role: wire.RoleVolume, Operation: httpx.Operation(ctx)}, row.Cause())
+	row, kind := httperr.Table.Find(err), failures.Request{Role: wire.RoleVolume, Operation: httpx.Operation(ctx)}
+	if !httpx.Trusted(ctx) && !s.node.Guard.NoteRefusal(ctx, kind, err) && httpx.IsFault(row.Status, err, httperr.Blameless) {
+		s.node.Guard.NoteFailure(ctx, kind, row.Cause())
 	}
 	httperr.Table.Fail(ctx, s.node.Log, err)
 }

@@ -60,6 +60,7 @@ func (s *Handler) sendResized(ctx *fasthttp.RequestCtx, p *blob.Path, c *content
 		return true
 	}
 	n.Data, resized.size = data, int64(len(data))
+	release = s.cfg.Images.Watch(httpx.CutIfSlow(ctx), release)
 	resized.held = &heldData{release: release}
 	s.send(ctx, p, resized, r)
 	if !resized.held.passed {
