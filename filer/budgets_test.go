@@ -41,7 +41,7 @@ func TestDeletedObjectOfManyChunksIsReadToItsEnd(t *testing.T) {
 	}
 	_, err = b.Complete(ctx, "bkt", "k", id, refs, objects.CompleteOptions{})
 	must(err)
-	if x.want(200, "GET", "/buckets/bkt/k", "").body != content {
+	if x.want(200, "GET", "/buckets/bkt/k", "", key("admin")...).body != content {
 		t.Error("the download has other bytes")
 	}
 	const skipped = chunksEach * chunkBytes

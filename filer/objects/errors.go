@@ -3,8 +3,8 @@ package objects
 import (
 	"errors"
 
-	"weed/filer/internal/buffers"
 	"weed/filer/store"
+	"weed/internal/http/budget"
 )
 
 // After these the same request may succeed a moment later.
@@ -12,7 +12,7 @@ var (
 	// ErrUnavailable says that the store did not answer: whether something has changed is unknown.
 	ErrUnavailable = store.ErrUnavailable
 	// ErrBusy says that there was no memory for a transfer. Nothing has changed.
-	ErrBusy = buffers.ErrBusy
+	ErrBusy = budget.ErrTransfers
 	// ErrNowEncrypted says that the bucket got a default encryption while a plain content was uploaded. Nothing has changed.
 	ErrNowEncrypted = errors.New("the bucket's encryption was enabled during the upload: send the object again")
 	// ErrTooSlow says that an upload took so long that its chunks were given up. Nothing has changed.

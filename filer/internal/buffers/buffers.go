@@ -2,7 +2,6 @@ package buffers
 
 import (
 	"context"
-	"errors"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -14,7 +13,7 @@ import (
 )
 
 // ErrBusy says that there was no memory for a transfer in time.
-var ErrBusy = errors.New("too many transfers are in flight: try again in a moment")
+var ErrBusy = budget.ErrTransfers
 
 const (
 	// WindowBytes is how much of a body is read at a time. An upload keeps this buffer, its window, until it ends. When memory is short, a slow
@@ -34,7 +33,7 @@ type Pool struct {
 	available *semaphore.Weighted
 	total     int64
 
-	Shortages atomic.Uint64 // counts the callers that got less than they wanted
+	Shortages atomic.Uint64 // counts the calls of Share that got less than they wanted
 	waiting   atomic.Int32  // calls of Get that are waiting
 
 	mu        sync.Mutex

@@ -32,11 +32,10 @@ type chunker struct {
 	shortages uint64     // the pool's shortage count when the current chunk was started
 	timer     *time.Timer
 
-	client        speedometer
-	parked        parked    // empty while there is a chunk
-	pageShortages uint64    // the count of the pages' pool when the client last sent bytes
-	oldest        time.Time // when the first byte arrived that is not sent yet
-	err           error     // of the timer's work
+	client speedometer
+	parked parked    // empty while there is a chunk
+	oldest time.Time // when the first byte arrived that is not sent yet
+	err    error     // of the timer's work
 }
 
 // write adds bytes to the content. It may wait for memory, and for earlier chunks to be stored.
@@ -47,7 +46,7 @@ func (c *chunker) write(ctx context.Context, p []byte) error {
 		return c.err
 	}
 	c.client.arrived(len(p))
-	defer func() { c.client.asked, c.pageShortages = time.Now(), c.parked.pool.Shortages.Load() }()
+	defer func() { c.client.asked = time.Now() }()
 	if c.chunk == nil && c.parked.bytes == 0 {
 		c.oldest = time.Now()
 	}
@@ -132,7 +131,7 @@ func (c *chunker) check(ctx context.Context) {
 		case due, needed, slow && age >= pausedTime && c.buffers.Crowded(int64(own)):
 			c.send(ctx, 2*int64(len(c.chunk.data)))
 		}
-	} else if c.parked.bytes > 0 && (due || paused && c.parked.pool.ShortSince(c.pageShortages)) {
+	} else if c.parked.bytes > 0 && (due || paused && c.parked.pool.Crowded(c.parked.bytes)) {
 		c.err = c.storeParked(ctx, nil)
 	}
 	if c.chunk != nil || c.parked.bytes > 0 || c.pipeline.counted {

@@ -14,7 +14,7 @@ import (
 const (
 	// A client is slow if the upload waits for it for slowTime before sampleBytes have arrived.
 	sampleBytes, slowTime = 256 << 10, 200 * time.Millisecond
-	// pausedTime without a window makes a client give up its pages, if others lack pages.
+	// pausedTime without a window makes a client give up its pages, if others use half of them. So pages are left for clients on slow links.
 	pausedTime = time.Second
 	pageBytes  = buffers.WindowBytes
 )
@@ -67,7 +67,6 @@ func (p *parked) add(data []byte) bool {
 	for piece := range slices.Chunk(data, pageBytes) {
 		page := p.pool.Try(pageBytes)
 		if page == nil {
-			p.pool.Shortages.Add(1)
 			p.truncate(had)
 			return false
 		}

@@ -23,7 +23,7 @@ func TestPausedUploadsHoldLittle(t *testing.T) {
 	for name, c := range map[string]struct {
 		clients, sent int
 		whole         bool // the pages suffice, so a pause does not cut the content
-	}{"new": {100, 70 * kib, true}, "quick at first": {12, 400 * kib, true}, "more than the pages": {60, 400 * kib, false}} {
+	}{"new": {60, 70 * kib, true}, "quick at first": {12, 400 * kib, true}, "more than the pages": {100, 400 * kib, false}} {
 		t.Run(name, func(t *testing.T) {
 			s, _ := newStriped(t, 32*mib)
 			content := fakecluster.RandomText(2 * mib)
@@ -51,7 +51,7 @@ func TestPausedUploadsHoldLittle(t *testing.T) {
 				})
 			}
 			fakecluster.WaitFor(t, "the paused uploads hold little", func() error {
-				if paused.Load() < int64(c.clients) || s.cfg.Buffers.InUse() > 20*mib || s.stripes.uploads.Load() > 0 {
+				if paused.Load() < int64(c.clients) || s.cfg.Buffers.InUse() > 20*mib || s.stripes.uploads.Load() > 0 || s.pages.Crowded(mib) {
 					return fmt.Errorf("%d hold %d bytes, and %d shorten the stripes", paused.Load(), s.cfg.Buffers.InUse(), s.stripes.uploads.Load())
 				}
 				return nil

@@ -27,7 +27,7 @@ const (
 	ListedAtOnce = 1_000_000
 	// ShortListedAtOnce is the same for listings of up to shortListing entries, which never wait for long listings.
 	ShortListedAtOnce = 250_000
-	shortListing      = max(1000, tree.MaxBatch)
+	shortListing      = tree.MaxBatch
 
 	// noLimit stands for all entries.
 	noLimit = math.MaxInt / 2

@@ -3,12 +3,16 @@ package budget
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 )
+
+// ErrTransfers is the refusal of a filer's or a gateway's memory. All their layers share it, so none can forget to translate it.
+var ErrTransfers = errors.New("too many transfers are in flight: try again in a moment")
 
 // A Name says what a budget is for. As an error, it says that the budget has refused a request. docs/design/load.md uses the same words.
 type Name string

@@ -177,3 +177,25 @@ func TestCloseAtOnce(t *testing.T) {
 		t.Error("the watch remembers a closed connection")
 	}
 }
+
+func TestOnlySlowClientsAreCut(t *testing.T) {
+	for _, client := range []struct {
+		takes        uint64 // in each slowTime
+		writing, cut bool
+	}{{0, true, true}, {slowBytes - 1, true, true}, {slowBytes, true, false}, {0, false, false}} {
+		w, now, state := New(time.Minute), time.Now(), State{}
+		w.now, w.read = func() time.Time { return now }, func(syscall.RawConn) (State, bool) { return state, true }
+		c := w.Add(new(net.TCPConn), nil)
+		if client.writing {
+			c.Begin()
+		}
+		cutIfSlow := c.CutIfSlow()
+		for range 3 {
+			cutIfSlow()
+			now, state.Acked = now.Add(slowTime), state.Acked+client.takes
+		}
+		if c.isCut.Load() != client.cut {
+			t.Errorf("%+v: cut is %v", client, !client.cut)
+		}
+	}
+}

@@ -11,9 +11,10 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
 
 	"weed/internal/cluster/problems"
 	"weed/internal/disk"
@@ -244,21 +245,19 @@ func TestFourDisksFitInto512MiB(t *testing.T) {
 		meminfo := filepath.Join(t.TempDir(), "meminfo")
 		n.must(os.WriteFile(meminfo, []byte("MemTotal: 524288 kB\n"), 0o644))
 		n.mount("mount", "--bind", meminfo, "/proc/meminfo")
-		n.start(n.machine, 4, "-secretFile="+n.secret)
+		n.start(n.machine, 4, "-secretFile="+n.secret, "-filer.maxMB=4")
 		n.store(1)
 		n.awaitVerdict(n.machine, 0)
 		content := strings.Repeat(n.content, 16)
-		var uploads sync.WaitGroup
-		for i := range 30 {
-			uploads.Go(func() {
-				if err := n.do(http.MethodPut, fmt.Sprint("/nas/", i), content).Want(http.StatusOK); err != nil {
-					t.Error(err)
-				}
-			})
-		}
-		uploads.Wait()
-		if o := n.get(wire.PathOverview); strings.Contains(o, `"neededBytes"`) {
-			t.Errorf("the store asks for more memory: %s", o)
+		for range 3 { // a shortage is reported only if it lasts for three heartbeats
+			var uploads errgroup.Group
+			for i := range 30 {
+				uploads.Go(func() error { return n.do(http.MethodPut, fmt.Sprint("/nas/", i), content).Want(http.StatusOK) })
+			}
+			n.must(uploads.Wait())
+			if o := n.get(wire.PathOverview); strings.Contains(o, `"neededBytes"`) {
+				t.Fatalf("the store asks for more memory: %s", o)
+			}
 		}
 	})
 }
