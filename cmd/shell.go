@@ -33,7 +33,8 @@ func newShell() *cobra.Command {
 			if err := cli.CheckHostPort("filer", filerAddress); err != nil {
 				return err
 			}
-			servers := &shellServers{filer: filerAddress, gateway: gateway, filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3")}
+			servers := &shellServers{filer: filerAddress, gateway: gateway, filerNamed: cmd.Flags().Changed("filer"), gatewayNamed: cmd.Flags().Changed("s3"),
+				mastersNamed: cmd.Flags().Changed("master")}
 			if err := ofCluster.useSecretAtDefault(cmd); err != nil {
 				return err
 			}

@@ -34,6 +34,7 @@ type shellServers struct {
 	keyGuard
 	filer, gateway           string // of the flags, or their defaults; "" for no default
 	filerNamed, gatewayNamed bool
+	mastersNamed             bool
 	local                    local.Store // zero unless the store was found on this machine
 
 	found    *filer.Client
@@ -103,8 +104,15 @@ func (s *shellServers) findGateway(ctx context.Context) string {
 	if s.gatewayNamed {
 		return s.gateway
 	}
-	return choose(ctx, s.overview(ctx).Running(wire.RoleGateway), s.gateway)
+	running := s.overview(ctx).Running(wire.RoleGateway)
+	if s.missesNamedMasters() {
+		return ""
+	}
+	return choose(ctx, running, s.gateway)
 }
+
+// missesNamedMasters reports whether the user has chosen a store whose masters do not respond. Another store may run at the default addresses.
+func (s *shellServers) missesNamedMasters() bool { return s.mastersNamed && s.noMaster.Load() }
 
 // findFiler is shell.Config.FindFiler. The shell keeps the first filer that it finds, so that all commands see one store.
 func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err error) {
@@ -123,6 +131,9 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 			if s.found, err = s.openGateway(ctx); err == nil {
 				return s.found, nil
 			}
+		}
+		if s.missesNamedMasters() {
+			return nil, errors.New("no master of -master responds, so the store's filer is not known: start the masters, or add -filer=host:port")
 		}
 		if address = choose(ctx, filers, s.filer); address == "" {
 			return nil, errNoFront

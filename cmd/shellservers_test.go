@@ -2,7 +2,10 @@ package cmd
 
 import (
 	"net"
+	"net/http/httptest"
 	"testing"
+
+	"weed/client"
 )
 
 func TestShellTakesTheDefaultOnlyIfItIsOfTheCluster(t *testing.T) {
@@ -20,5 +23,26 @@ func TestShellTakesTheDefaultOnlyIfItIsOfTheCluster(t *testing.T) {
 	}
 	if got := choose(t.Context(), addresses[:], addresses[2]); got != addresses[2] {
 		t.Errorf("it took %s of %v", got, addresses)
+	}
+}
+
+// Otherwise fs.rm would reach whichever store has the default ports.
+func TestShellTakesNoDefaultWhileItsNamedMastersAreDown(t *testing.T) {
+	other, down := httptest.NewServer(nil), httptest.NewServer(nil)
+	defer other.Close()
+	down.Close()
+	masters, err := client.New(client.Config{Masters: []string{down.Listener.Addr().String()}, RetryWait: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer masters.Close()
+	usual := other.Listener.Addr().String()
+	s := &shellServers{keyGuard: keyGuard{masters: masters}, filer: usual, gateway: usual}
+	if got := s.findGateway(t.Context()); got != usual {
+		t.Errorf("without -master, the gateway is %q", got)
+	}
+	s.mastersNamed = true
+	if _, err := s.findFiler(t.Context()); err == nil || s.findGateway(t.Context()) != "" {
+		t.Errorf("the shell takes a server at a default address (%v)", err)
 	}
 }
