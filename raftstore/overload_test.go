@@ -12,11 +12,11 @@ import (
 func TestOnlyRepeatedDelaysStretchTheTimeouts(t *testing.T) {
 	s, now := starvation{timeout: time.Second}, time.Now()
 	for i, step := range []struct {
-		sleptMillis, lateMillis time.Duration
+		sleptMillis, lateMillis int
 		want                    uint64
 	}{{200, 8000, 0}, {200, 100, 0}, {20_000, 300, 0}, {200, 300, 0}, {200, 300, 1}, {200, 600, 2}, {200, 5000, 3}, {200, 0, 3}, {15_000, 0, 0}} {
-		due := now.Add(step.sleptMillis * time.Millisecond)
-		now = due.Add(step.lateMillis * time.Millisecond)
+		due := now.Add(time.Duration(step.sleptMillis) * time.Millisecond)
+		now = due.Add(time.Duration(step.lateMillis) * time.Millisecond)
 		if got := s.note(due, now); got != step.want {
 			t.Errorf("step %d: %d doublings, want %d", i, got, step.want)
 		}
