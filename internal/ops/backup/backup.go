@@ -46,6 +46,9 @@ type Result struct {
 
 // joinProblems returns one text for some texts and an error. Each may be missing.
 func joinProblems(err error, texts ...string) string {
+	if errors.As(err, new(incomplete)) { // these texts go to the status, which is open to keys that may not list names
+		err = incomplete("it is incomplete: weed check -deep names what is lost or damaged")
+	}
 	if err != nil {
 		texts = append(texts, err.Error())
 	}
@@ -100,7 +103,14 @@ func lossOf(p *repo.Point) error {
 	if !p.HasLoss() {
 		return nil
 	}
-	return fmt.Errorf("the point is saved, but %s. No older point was removed", cmp.Or(p.Loss, "it is incomplete"))
+	return incomplete(cmp.Or(p.Loss, "it is incomplete"))
+}
+
+// incomplete describes the loss of a saved point. It may name files and objects.
+type incomplete string
+
+func (loss incomplete) Error() string {
+	return "the point is saved, but " + string(loss) + ". No older point was removed"
 }
 
 func (j *job) addPoint(ctx context.Context, cluster string) (err error) {

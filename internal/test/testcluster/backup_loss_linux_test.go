@@ -131,6 +131,9 @@ func TestBackupAfterTheLossOfAChunk(t *testing.T) {
 	_, err := s.client.Delete(t.Context(), s.rows()["copied"][0].FID.String())
 	s.must(err)
 	s.wantTool(testcluster.Place{}, 1, "/copied", "backup", "-all", "-to="+saved, "-master="+s.m.at.Addr)
+	if o, err := s.client.Overview(t.Context()); err != nil || !strings.Contains(o.Backup.Failure, "incomplete") || strings.Contains(o.Backup.Failure, "/copied") {
+		t.Errorf("the status has to show the loss, without its names: %+v, %v", o.Backup, err)
+	}
 	s.wantTool(testcluster.Place{}, 1, "/copied", "restore", "-from="+saved, "-dir="+t.TempDir())
 }
 
