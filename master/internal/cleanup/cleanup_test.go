@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/internal/node"
 	"weed/master/internal/term/termtest"
@@ -162,6 +163,11 @@ func TestVolumeExpiresOnlyIfItsRecordAgrees(t *testing.T) {
 	x.WarmUpEnd = x.Clock.Now().Add(time.Hour)
 	x.wantKept("during the warm-up", x.cl.expireVolumes)
 	x.WarmUpEnd = time.Time{}
+	_, err := node.Propose(x.Ctx, x.Store, state.SetClusterID(state.ClusterID(clusterid.New()))) // the mark belongs to a cluster
+	x.must(err)
+	x.must(x.Restore.Note(wire.RestoreMark{Unfinished: true}))
+	x.wantKept("during a restore", x.cl.expireVolumes)
+	x.must(x.Restore.Note(wire.RestoreMark{}))
 	if x.Do(x.cl.expireVolumes); !x.deleted.Load() {
 		t.Error("the volume does not expire")
 	}

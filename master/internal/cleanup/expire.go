@@ -22,6 +22,9 @@ func (cl *Controller) expireVolumes() {
 	if cl.term.Warming() { // a copy with later writes may not have been reported yet
 		return
 	}
+	if cl.term.Restore.IsUnfinished() { // a restore ends only when it finds all its volumes
+		return
+	}
 	async.Each(cl.term.Clock, len(over), func(i int) {
 		cl.term.Troubles.Note(&notExpired, over[i].ID, cl.expireVolume(over[i]), "volume", uint32(over[i].ID))
 	})
