@@ -150,7 +150,8 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 				text = describePart(s.Point, &tally, &f.part)
 			}
 			if err == nil && tally.Lost > 0 {
-				err = fmt.Errorf("%d could not be restored, because the cluster had lost their content before the backup. The first is %w", tally.Lost, tally.FirstLost)
+				err = fmt.Errorf("%d could not be restored, because the point lacks their data. The first is %w. "+
+					"Delete what weed check lists as lost, and restore it from an earlier point with -at", tally.Lost, tally.FirstLost)
 			}
 			return err
 		})
@@ -210,6 +211,9 @@ func describePart(p *repo.Point, t *backup.Tally, part *backup.Part) string {
 		text += fmt.Sprintf("%d were left out, because a directory has the place of a file, or a file has the place of a directory. -as restores them elsewhere.\n", t.Kept)
 	} else if t.Kept > 0 {
 		text += fmt.Sprintf("%d differ from the backup, and were kept. -overwrite replaces them.\n", t.Kept)
+	}
+	if t.Outdated > 0 {
+		text += fmt.Sprintf("%d now have an earlier version as their current version. If another point has the lost version, -at with -overwrite restores it.\n", t.Outdated)
 	}
 	switch {
 	case t.NewBucket && part.As != "" && part.As != part.Bucket:

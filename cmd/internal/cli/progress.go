@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/golang/glog"
@@ -80,13 +81,16 @@ func (p *Progress) End() {
 // Steps is a Progress for work that has several steps.
 type Steps struct {
 	W       io.Writer
+	mu      sync.Mutex // one worker may end the line for a warning while another worker reports
 	current *Progress
 }
 
 // At tells how far a step is.
 func (s *Steps) At(step string, done, total int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if s.current == nil || s.current.what != step {
-		s.End()
+		s.end()
 		s.current = NewProgress(s.W, step)
 	}
 	s.current.At(done, total)
@@ -94,6 +98,12 @@ func (s *Steps) At(step string, done, total int64) {
 
 // End takes the line away. More steps may follow.
 func (s *Steps) End() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.end()
+}
+
+func (s *Steps) end() {
 	if s.current != nil {
 		s.current.End()
 	}

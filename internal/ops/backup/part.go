@@ -41,6 +41,7 @@ type Part struct {
 type Tally struct {
 	Restored, Same, Kept, Lost int64
 	Bytes                      int64
+	Outdated                   int64 // keys with an earlier version in place of their lost latest version
 	NewBucket                  bool
 	FirstLost                  error
 }
@@ -66,6 +67,10 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 			return Tally{}, fmt.Errorf("the cluster runs %d metadata stores, and none of them is the saved store %s: start a filer or a gateway with that store", len(stores), names.ID)
 		}
 		if err = r.from(ctx, names); !errors.Is(err, errNotSaved) {
+			// A saved log still has the data of a chunk that the store has deleted by mistake, so no read shows that loss.
+			if r.tally.Lost == 0 && r.tally.Same > 0 && s.Point.Loss != "" {
+				s.warn("only the metadata of unchanged files and objects was compared, and the backup of this point has reported that %s", s.Point.Loss)
+			}
 			return r.tally, err
 		}
 	}
@@ -81,6 +86,8 @@ type partRestore struct {
 	into   *remote.Store
 	blobs  blobs
 	meter  *pace.Meter
+	// checking paces the reads of contents that are not sent.
+	checking *pace.Meter
 
 	mu    sync.Mutex
 	tally Tally
@@ -119,6 +126,7 @@ func (r *partRestore) from(ctx context.Context, names *repo.Names) (err error) {
 		return err
 	}
 	r.meter = r.source.Begin("contents", plan.bytes)
+	r.checking = pace.Pace{BytesPerSecond: r.source.BytesPerSecond}.Begin("", -1)
 	workers, ctx := errgroup.WithContext(ctx)
 	workers.SetLimit(partWorkers)
 	units := plan.order.Sorted()
@@ -154,11 +162,10 @@ func sizeOf(chunks []codec.Chunk) (n int64) {
 	return n
 }
 
-// restore sends one item. It first asks whether the store wants the item, so that it reads no content in vain.
-func (r *partRestore) restore(ctx context.Context, name string, item *wire.RestoreItem, chunks []codec.Chunk) error {
-	item.Overwrite, item.Bytes = r.Overwrite, sizeOf(chunks)
-	var outcome wire.RestoreOutcome
-	err := remote.Persist(ctx, remote.Patience, func() (err error) {
+// offer sends one item. It first asks whether the store wants the item, so that it reads no content in vain. Errors: errLost.
+func (r *partRestore) offer(ctx context.Context, item *wire.RestoreItem, chunks []codec.Chunk) (outcome wire.RestoreOutcome, err error) {
+	item.Bytes = sizeOf(chunks)
+	err = remote.Persist(ctx, remote.Patience, func() (err error) {
 		if item.Probe = item.Bytes > 0 && chunks[0].Data == ""; item.Probe {
 			outcome, err = r.send(ctx, item, nil)
 		}
@@ -168,11 +175,25 @@ func (r *partRestore) restore(ctx context.Context, name string, item *wire.Resto
 		}
 		return err
 	})
+	// The store compares only metadata. What the point lacks, the store has probably lost too, so that must not count as unchanged.
+	if err == nil && !r.source.Point.Complete && (outcome == wire.Same || outcome == wire.Kept) {
+		_, err = io.Copy(io.Discard, r.checking.Reader(ctx, r.blobs.content(ctx, chunks)))
+	}
+	return outcome, err
+}
+
+// count adds the result of an offer to the tally. It returns the errors that end the restore.
+func (r *partRestore) count(name string, item *wire.RestoreItem, outcome wire.RestoreOutcome, err error) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	switch t := &r.tally; {
 	case errors.Is(err, errLost): // the other objects are still worth having
 		t.Lost, t.FirstLost = t.Lost+1, cmp.Or(t.FirstLost, fmt.Errorf("%q: %w", name, err))
+		if item.Bucket != "" && !item.Latest {
+			r.source.warn("the point lacks data of an earlier version of %q", name)
+		} else {
+			r.source.warn("the point lacks data of %q", name)
+		}
 	case err != nil:
 		return fmt.Errorf("%q: %w", name, err)
 	case outcome == wire.Restored:

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"weed/filer/codec"
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/bucket/sse"
@@ -44,11 +45,34 @@ func (r *partRestore) planBucket(ctx context.Context, saved store.Store, p *plan
 	if r.tally.NewBucket = outcome == wire.Restored; err != nil {
 		return nil, err
 	}
-	return func(ctx context.Context, key string) error {
-		return versions.EachSaved(ctx, r.Bucket, key, func(v *objects.Saved) error {
-			item := common
-			item.Key, item.Value, item.Body, item.Latest, item.Parts = key, v.Row.Head, v.Row.Body, v.Latest, v.Parts
-			return r.restore(ctx, key, &item, v.Chunks)
-		})
-	}, nil
+	return func(ctx context.Context, key string) error { return r.restoreKey(ctx, versions, key, common) }, nil
+}
+
+// restoreKey restores the versions of a key, from the latest to the oldest.
+func (r *partRestore) restoreKey(ctx context.Context, versions objects.Versions, key string, item wire.RestoreItem) error {
+	item.Key, item.Overwrite = key, r.Overwrite
+	laterAreLost := true
+	return versions.EachSaved(ctx, r.Bucket, key, func(v *objects.Saved) error {
+		item.Value, item.Body, item.Latest, item.Parts = v.Row.Head, v.Row.Body, v.Latest, v.Parts
+		outcome, err := r.offer(ctx, &item, v.Chunks)
+		if err == nil && outcome == wire.Skipped && laterAreLost && !v.Latest {
+			outcome, err = r.promote(ctx, item, v.Chunks)
+		}
+		laterAreLost = laterAreLost && errors.Is(err, errLost)
+		return r.count(key, &item, outcome, err)
+	})
+}
+
+// promote offers an earlier version as the latest, because a store takes earlier versions only below a later version. It replaces no object.
+func (r *partRestore) promote(ctx context.Context, item wire.RestoreItem, chunks []codec.Chunk) (wire.RestoreOutcome, error) {
+	item.Latest, item.Overwrite = true, false
+	outcome, err := r.offer(ctx, &item, chunks)
+	if err != nil || outcome == wire.Kept || outcome == wire.Skipped {
+		return wire.Skipped, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.tally.Outdated++
+	r.source.warn("an earlier version of %q is now its current version", item.Key)
+	return outcome, nil
 }

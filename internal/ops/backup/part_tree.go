@@ -37,7 +37,10 @@ func (r *partRestore) planTree(ctx context.Context, saved store.Store, p *plan) 
 	}
 	return func(ctx context.Context, name string) error {
 		return filer.EachSaved(ctx, saved, store.Path(name), func(_ store.Path, rec *store.Record, e *filer.Entry) error {
-			return r.restore(ctx, name, itemOf(name, rec), e.Chunks)
+			item := itemOf(name, rec)
+			item.Overwrite = r.Overwrite
+			outcome, err := r.offer(ctx, item, e.Chunks)
+			return r.count(name, item, outcome, err)
 		})
 	}, err
 }

@@ -190,3 +190,33 @@ func TestAnInterruptedRestoreClosesTheStore(t *testing.T) {
 		m.Kill()
 	}
 }
+
+func TestRestoreAPartOfAnIncompletePoint(t *testing.T) {
+	t.Parallel()
+	s, saved := newStripedStore(t, 1, 0), t.TempDir()
+	s.start(s.m, 3, "-survive=1", "-secretFile="+s.secret)
+	s.open()
+	s.await(http.MethodPut, "?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
+	first := s.await(http.MethodPut, "/k", "first").Header.Get("X-Amz-Version-Id")
+	s.await(http.MethodPut, "/k", "second")
+	s.await(http.MethodPut, "/k", noise(50_000))
+	_, err := s.client.Delete(t.Context(), s.rows()["k"][0].FID.String())
+	s.must(err)
+	s.wantTool(testcluster.Place{}, 1, "lacks data", "backup", "-all", "-to="+saved, "-master="+s.m.at.Addr)
+	s.wantTool(testcluster.Place{}, 0, "has reported that it lacks data", "restore", "-from="+saved, "-master="+s.m.at.Addr, "-bucket="+objectBucket[1:])
+	s.awaitShell(s.m, "volume.vacuum -garbageThreshold=0")
+	s.wantTool(testcluster.Place{}, 1, "lacks data", "backup", "-all", "-to="+saved, "-master="+s.m.at.Addr)
+	restore := func(text string, flags ...string) {
+		t.Helper()
+		s.wantTool(testcluster.Place{}, 1, text, append([]string{"restore", "-from=" + saved, "-master=" + s.m.at.Addr, "-bucket=" + objectBucket[1:]}, flags...)...)
+	}
+	restore(`the point lacks data of "k"`)
+	for range 2 {
+		restore(`an earlier version of "k" is now its current version`, "-as=copy")
+		wantAnswer(t, s3Do(s.m.s3, "GET", "/copy/k", ""), 200, "second")
+		wantAnswer(t, s3Do(s.m.s3, "GET", "/copy/k?versionId="+first, ""), 200, "first")
+	}
+	wantAnswer(t, s3Do(s.m.s3, "PUT", "/copy/k", "newer"), 200, "")
+	restore("1 could not be restored", "-as=copy", "-overwrite")
+	wantAnswer(t, s3Do(s.m.s3, "GET", "/copy/k", ""), 200, "newer")
+}
