@@ -73,6 +73,10 @@ func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error 
 	steps := &cli.Steps{W: cmd.ErrOrStderr()}
 	defer steps.End()
 	opts.Progress, opts.Full = steps.At, f.full
+	opts.Warn = func(text string) {
+		steps.End()
+		warnOfBackup(cmd, text)
+	}
 	switch {
 	case f.list:
 		return listPoints(cmd, r)

@@ -38,7 +38,7 @@ var errEnough = errors.New("too many losses")
 
 // run returns a *Loss if the point is incomplete.
 func (a *audit) run(ctx context.Context) (err error) {
-	a.missing, a.gone, a.loss = map[blob.FileID]bool{}, map[blob.VolumeID]bool{}, Loss{}
+	a.missing, a.gone, a.loss = map[blob.FileID]bool{}, map[blob.VolumeID]bool{}, Loss{unread: a.point.Unread}
 	for _, id := range slices.Sorted(maps.Keys(a.named.volumes)) {
 		if i, ok := a.point.Find(uint32(id)); !ok {
 			a.gone[id] = true
@@ -49,7 +49,7 @@ func (a *audit) run(ctx context.Context) (err error) {
 	if err == nil {
 		err = a.nameLosses(ctx)
 	}
-	if a.loss.more = errors.Is(err, errEnough); a.loss.more || err == nil && a.loss.count > 0 {
+	if a.loss.more = errors.Is(err, errEnough); a.loss.more || err == nil && a.loss.count+len(a.loss.unread) > 0 {
 		return new(a.loss)
 	}
 	return err
@@ -127,7 +127,8 @@ func (a *audit) checkBatch(ctx context.Context, v *repo.Volume, chunks []item) e
 
 // lackedBy may change chunks.
 func (a *audit) lackedBy(ctx context.Context, v *repo.Volume, chunks []item) ([]item, error) {
-	if a.shortcut != nil && !v.IsColumn() && v.Damage == 0 {
+	_, isUnread := slices.BinarySearch(a.point.Unread, v.ID) // its index may have more than the saved log
+	if a.shortcut != nil && !isUnread && !v.IsColumn() && v.Damage == 0 {
 		if missing, known := a.shortcut(ctx, v, chunks); known {
 			return missing, nil
 		}

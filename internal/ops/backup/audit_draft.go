@@ -34,9 +34,12 @@ func (j *job) auditDraft(ctx context.Context) error {
 		a.shortcut = nil
 		err = a.run(ctx)
 	}
-	if IsLoss(err) {
+	switch {
+	case IsLoss(err) && len(p.Unread) > 0:
+		p.Loss = err.Error() + ". " + unreadAdvice
+	case IsLoss(err):
 		p.Loss = err.Error() + ". Restore or delete what weed check -deep names"
-	} else if err != nil {
+	case err != nil:
 		return fmt.Errorf("no point was saved, because it could not be checked: %w", err)
 	}
 	p.Loss = joinProblems(nil, p.Loss, cmp.Or(j.unknownWrites, damageOf(p)))

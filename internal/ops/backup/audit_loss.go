@@ -25,14 +25,18 @@ const (
 	maxNameBytes   = 200
 )
 
-// A Loss says that a point lacks data of some of its files and objects. The rest of the point can be restored.
+// A Loss says that a point lacks data of some of its files and objects, or of whole volumes. The rest of the point can be restored.
 type Loss struct {
-	count int
-	more  bool // the audit has stopped counting
-	first []string
+	count  int
+	more   bool // the audit has stopped counting
+	first  []string
+	unread []uint32 // volumes. They are a loss even if no row misses a chunk, because no row names a raw blob
 }
 
 func (l *Loss) Error() string {
+	if l.count == 0 {
+		return describeUnread(l.unread)
+	}
 	what, names := "1 file or object", strings.Join(l.first, ", ")
 	if l.count > 1 {
 		what = amount.Number(uint64(l.count)) + " files and objects"
@@ -43,7 +47,7 @@ func (l *Loss) Error() string {
 	if l.count > len(l.first) {
 		names += ", and others"
 	}
-	return fmt.Sprintf("it lacks data of %s: %s", what, names)
+	return joinProblems(nil, describeUnread(l.unread), fmt.Sprintf("it lacks data of %s: %s", what, names))
 }
 
 // IsLoss reports whether an error has a *Loss.

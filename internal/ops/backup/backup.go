@@ -31,8 +31,11 @@ import (
 type Options struct {
 	pace.Pace
 	Keep       repo.Keep
-	Full       bool     // relies on no earlier point
-	SkipStores []string // ids of metadata stores that are left out
+	Full       bool              // relies on no earlier point
+	SkipStores []string          // ids of metadata stores that are left out
+	Warn       func(text string) // may be nil
+
+	patience time.Duration // with a volume that fails; 0 for remote.Patience
 }
 
 // Result describes a published point.
@@ -69,7 +72,7 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 		return result, fence.ErrRestoring
 	}
 	var status wire.BackupStatus
-	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New(), sets: &clusterSets{client: c.Client}}
+	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New(), sets: &clusterSets{client: c.Client}, awaited: map[uint32]bool{}}
 	defer j.named.scratch.close()
 	j.clock.Follow(records.Clock, time.Now())
 	if err = j.addPoint(ctx, records.Cluster); err == nil {
@@ -142,7 +145,8 @@ type job struct {
 	stores  []*remote.Store
 	sets    setSource
 	named   namedChunks
-	damage  error // of an earlier point
+	damage  error           // of an earlier point
+	awaited map[uint32]bool // volumes that get no second try, because the run has waited for them
 
 	unknownWrites string // of a volume
 	knowsOfLoss   bool   // the last check has found files or objects without their data

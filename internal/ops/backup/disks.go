@@ -54,7 +54,7 @@ func byDisk(draft *repo.Point, listed []client.Volume) iter.Seq[[]*repo.Volume] 
 	return maps.Values(queues)
 }
 
-// copyLogs copies the ordinary volumes, one at a time from each disk, and returns the volumes that were deleted.
+// copyLogs copies the ordinary volumes, one at a time from each disk, and returns the volumes that the point goes without.
 func (j *job) copyLogs(ctx context.Context, listed []client.Volume, m *pace.Meter) (map[uint32]bool, error) {
 	all, gone := &crew{copies: map[*volumeCopy]bool{}}, map[uint32]bool{}
 	ctx, fail := context.WithCancelCause(ctx)

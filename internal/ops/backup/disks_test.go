@@ -34,7 +34,7 @@ func logOf(id int) []byte {
 }
 
 // clusterOfDisks is one server with several disks. onRead comes before each read of records.
-func clusterOfDisks(t *testing.T, onRead func(r *http.Request, disk int)) *Cluster {
+func clusterOfDisks(t *testing.T, onRead func(r *http.Request, disk int), outOfSync ...int) *Cluster {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		number := func(name string) int { n, _ := strconv.Atoi(r.FormValue(name)); return n }
@@ -46,7 +46,8 @@ func clusterOfDisks(t *testing.T, onRead func(r *http.Request, disk int)) *Clust
 			}
 			fmt.Fprintf(w, `{"Volumes":{"DataCenters":{"a":{"b":{%q:[%s]}}}}}`, r.Host, strings.Join(all, ","))
 		case wire.PathReplicationStatus:
-			_ = json.NewEncoder(w).Encode(wire.ReplicationStatus{Role: "primary", InSync: true, Committed: int64(len(log)), Generation: "0"})
+			inSync := !slices.Contains(outOfSync, number("volumeId"))
+			_ = json.NewEncoder(w).Encode(wire.ReplicationStatus{Role: "primary", InSync: inSync, Committed: int64(len(log)), Generation: "0"})
 		case wire.PathVolumeLog:
 			if number("offset") > 0 {
 				onRead(r, number("volumeId")%testDisks)

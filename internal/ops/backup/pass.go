@@ -24,6 +24,7 @@ func (j *job) copyVolumes(ctx context.Context, step string, named *namedChunks) 
 		return err
 	}
 	p := &j.run.Draft
+	p.Unread = nil // only the last pass counts
 	sets, total := j.draftVolumes(all)
 	m := j.Begin(step, total)
 	// The sets come first, because a column may have become an ordinary volume since the list.

@@ -29,7 +29,8 @@ func (s *Source) checkRestored(ctx context.Context) error {
 	}
 	switch err := a.runSaved(ctx); {
 	case IsLoss(err):
-		return fmt.Errorf("the point is restored, but %w. weed check lists them, and weed restore with -at and -bucket or -path may find them in an earlier point", err)
+		return fmt.Errorf("the point is restored, but %w. weed check lists any lost files and objects, "+
+			"and weed restore with -at and -bucket or -path may find them in another point", err)
 	case err != nil:
 		return fmt.Errorf("the point is restored, but it could not be checked (%w). Do not repeat the command: run weed check on the restored store", err)
 	}

@@ -46,8 +46,10 @@ type volumeCopy struct {
 	end      int64 // of the segments, in the log
 
 	compactions int // that have made it start again
+	hasWarned   bool
 }
 
+// run reports whether the point has to go without the volume.
 func (c *volumeCopy) run(ctx context.Context) (gone bool, err error) {
 	c.end = c.volume.Length()
 	for progress := time.Now(); ; {
@@ -65,8 +67,12 @@ func (c *volumeCopy) run(ctx context.Context) (gone bool, err error) {
 			return true, nil
 		case !errors.As(err, new(sourceError)):
 			return false, err
-		case remote.IsDenied(err) || time.Since(progress) > remote.Patience || c.compactions > maxCompactions || !c.pause(ctx):
+		case remote.IsDenied(err) || c.compactions > maxCompactions || ctx.Err() != nil:
 			return false, fmt.Errorf("volume %d can't be copied: %w", c.volume.ID, err)
+		case !errors.Is(err, client.ErrCompacted) && !c.keepsWaiting(time.Since(progress), err):
+			return c.giveUp(ctx)
+		case !c.pause(ctx):
+			return false, ctx.Err()
 		}
 	}
 }

@@ -32,6 +32,8 @@ type Point struct {
 	// Points of releases up to 0.7.0 have neither.
 	Complete bool   `json:"complete,omitempty"`
 	Loss     string `json:"loss,omitempty"`
+	// Unread has the ids of the volumes that the run could not read to their end, in ascending order. Volumes may have an earlier state of them.
+	Unread []uint32 `json:"unread,omitempty"`
 	// LostStripes is the only loss that release 0.7.0 records.
 	LostStripes int `json:"lostStripes,omitempty"`
 }
