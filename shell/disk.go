@@ -297,7 +297,7 @@ func (c *diskForget) Run(ctx context.Context, e *Env) error {
 		})
 	}
 	plan := fmt.Sprintf("What only %s on %s has is lost", c.dir, c.server)
-	if d.Use == wire.DiskDrained {
+	if d.Use == wire.DiskDrained || c.hasLeftDrained(ctx, e, d.Dir) {
 		plan = fmt.Sprintf("%s on %s is drained, so nothing is lost. The server no longer uses it", c.dir, c.server)
 	}
 	if only := d.Volumes - c.computable(ctx, e, d.Dir); only > 0 && d.IsBroken() {

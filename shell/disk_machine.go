@@ -32,6 +32,11 @@ func (c *oneDisk) isDrainedOnMachine(ctx context.Context, e *Env) bool {
 	return own && !d.IsBroken() && d.Volumes+d.Shards == 0 && !d.AwaitsSeat && c.isDraining(ctx, e)
 }
 
+func (c *oneDisk) hasLeftDrained(ctx context.Context, e *Env, dir string) bool {
+	o, err := e.Client.Overview(ctx)
+	return err == nil && problems.HasLeftDrained(&o, c.server, dir)
+}
+
 func (c *oneDisk) isDraining(ctx context.Context, e *Env) bool {
 	o, _ := e.Client.Overview(ctx) // without it no drain is known
 	return slices.ContainsFunc(o.Servers, func(s wire.ServerOverview) bool { return s.Address == c.server && s.Draining })

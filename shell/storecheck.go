@@ -96,6 +96,8 @@ func (c *storeCheck) Run(ctx context.Context, e *Env) error {
 	defer r.lostLines.close()
 	if r.Deep = c.deep; s.overview == nil {
 		addFind(&r.Unchecked, "Nothing can be checked until the masters have a leader.")
+	} else if s.has(problems.RestoreUnfinished) { // what it has yet to send would look lost
+		addFind(&r.Unchecked, "Nothing can be checked until the restore is finished or abandoned.")
 	} else if err := c.checkAll(ctx, e, &s); err != nil {
 		return err
 	}

@@ -21,8 +21,8 @@ type reporter struct {
 
 func (r *reporter) report(ctx context.Context) {
 	now := map[string]wire.ServerDisk{}
-	send := func(server string, d wire.Disk, command func(wire.DiskCommand) error) {
-		report := &wire.DiskReport{ServerDisk: wire.ServerDisk{Server: server, Role: wire.RoleMachine, Machine: r.Disks.Machine, Disk: d}}
+	send := func(server string, d wire.Disk, drained bool, command func(wire.DiskCommand) error) {
+		report := &wire.DiskReport{ServerDisk: wire.ServerDisk{Server: server, Role: wire.RoleMachine, Machine: r.Disks.Machine, Draining: drained, Disk: d}}
 		if now[server+d.Dir] = report.ServerDisk; r.reported[server+d.Dir].State != d.State {
 			r.Log.Error("a disk is out of service: the other disks are served", "directory", d.Dir, "state", d.State, "reason", d.Reason)
 		}
@@ -43,7 +43,7 @@ func (r *reporter) report(ctx context.Context) {
 			status = disk.Status{State: disk.Failed, Reason: "its volume server keeps ending: see the log"}
 		}
 		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, Drives: r.Disks.Drives(i), Foreign: r.Disks.IsForeign(i)}
-		send(server.Address, d, func(c wire.DiskCommand) error {
+		send(server.Address, d, r.Disks.IsDrained(i) && !r.Disks.HasSeat(i), func(c wire.DiskCommand) error {
 			return r.command(ctx, i, c)
 		})
 	}
@@ -52,7 +52,7 @@ func (r *reporter) report(ctx context.Context) {
 		status, space := r.Disks.Status(i), r.Disks.Space(i)
 		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, MetadataOnly: true, Drives: r.Disks.Drives(i)}
 		if d.IsBroken() {
-			send(r.Master.Address, d, func(c wire.DiskCommand) error { return r.command(ctx, i, c) })
+			send(r.Master.Address, d, false, func(c wire.DiskCommand) error { return r.command(ctx, i, c) })
 			continue
 		}
 		d.HoldsState, d.TotalBytes, d.FreeBytes, d.Unused = r.Disks.HasSeat(i), space.TotalBytes, space.FreeBytes, r.Disks.TooSmall(i)
@@ -64,7 +64,7 @@ func (r *reporter) report(ctx context.Context) {
 	for _, d := range r.Disks.Removed() {
 		gone := wire.Disk{Dir: d.Path, State: string(disk.Missing), Reason: "it is at no path of -disks", Use: wire.DiskRemoved, Mount: d.Mount,
 			MetadataOnly: d.Fast, Drives: d.Drives}
-		send(r.Master.Address, gone, func(c wire.DiskCommand) error {
+		send(r.Master.Address, gone, d.Drained, func(c wire.DiskCommand) error {
 			if c.Op != wire.DiskForget {
 				return fmt.Errorf("%s is not in -disks: add it and restart the server, or give it up with disk.forget", d.Path)
 			}

@@ -62,6 +62,8 @@ const (
 	SurviveStuck        Kind = "survive_stuck"
 	ReplicationStuck    Kind = "replication_stuck"
 	WorkStuck           Kind = "work_stuck"
+	DrainedDiskAway     Kind = "drained_disk_away"
+	DrainedDiskRemoved  Kind = "drained_disk_removed"
 	DiskDrainStuck      Kind = "disk_drain_stuck"
 	DiskUnmounted       Kind = "disk_unmounted"
 	DiskOldState        Kind = "disk_old_state"

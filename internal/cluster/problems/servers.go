@@ -39,18 +39,36 @@ func OfServers(masters *client.ClusterStatus, o *wire.Overview, now time.Time) (
 		}
 	}
 	for _, s := range servers {
-		if s.DownSince != 0 {
+		hasLeft := func(d wire.Disk) bool { return HasLeftDrained(o, s.Address, d.Dir) }
+		endedWithDisk := s.Role == wire.RoleVolume && s.Empty &&
+			slices.ContainsFunc(o.StateDisks, func(d wire.ServerDisk) bool { return d.Server == s.Address && hasLeft(d.Disk) })
+		if s.DownSince != 0 && !endedWithDisk {
 			all = append(all, ofDownServer(&s))
 		}
 		for _, d := range s.Disks {
 			if disk := (&wire.ServerDisk{Server: s.Address, Machine: s.Machine, Role: s.Role, Disk: d}); d.IsBroken() {
-				all = append(all, l.ofBrokenDisk(disk))
+				all = append(all, l.ofBrokenDisk(disk, hasLeft(d)))
 			} else {
 				all = append(all, ofWorkingDisk(disk, now)...)
 			}
 		}
 	}
 	return all
+}
+
+// HasLeftDrained reports whether a disk of -disks was drained before it went out of service. Its machine knows only that a drain had begun.
+// The drain counts as finished if the masters know all volumes, and miss nothing.
+func HasLeftDrained(o *wire.Overview, server, dir string) bool {
+	if s := o.Survival; s == nil || s.Partial || s.Unreadable > 0 || len(o.Troubles) > 0 || o.Settling {
+		return false
+	}
+	isMarked := func(d wire.ServerDisk) bool {
+		return d.Role == wire.RoleMachine && d.Draining && d.Server == server && d.Dir == dir
+	}
+	holdsData := func(s wire.ServerOverview) bool {
+		return s.Address == server && (s.Volumes > 0 || s.DownSince != 0 && !s.Empty)
+	}
+	return slices.ContainsFunc(o.StateDisks, isMarked) && !slices.ContainsFunc(o.Servers, holdsData)
 }
 
 func ofDownServer(s *wire.ServerOverview) Problem {
@@ -110,7 +128,7 @@ func ofWorkingDisk(d *wire.ServerDisk, now time.Time) (all []Problem) {
 }
 
 // ofBrokenDisk describes a disk that is read-only, has failed or is missing.
-func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
+func (l layout) ofBrokenDisk(d *wire.ServerDisk, drained bool) Problem {
 	f := Fields{"server": d.Server, "dir": d.Dir, "state": d.Predicate(), "reason": d.Reason, "flag": l.flagOf(d), "disk": diskArguments(d.Dir)}
 	if l.owners[d.Dir] != d.Server {
 		f["disk"] = diskArguments(d.Server, d.Dir)
@@ -123,6 +141,10 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk) Problem {
 	switch {
 	case d.Foreign:
 		kind = DiskForeign
+	case drained && d.Use == wire.DiskRemoved: // a drained disk is the cause of no other problem
+		return New(DrainedDiskRemoved, f)
+	case drained:
+		return New(DrainedDiskAway, f)
 	case d.Use == wire.DiskRemoved:
 		kind = DiskRemoved
 	case d.HoldsState && len(l.masters.Members) > 1: // a server that has its state open refuses disk.drain, disk.forget and disk.replace

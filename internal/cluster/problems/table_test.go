@@ -177,6 +177,9 @@ var faults = map[Kind]func(*store){
 	Orphans:             func(s *store) { s.Orphans = 2 },
 	MarginsUnknown:      withNote(MarginsUnknown),
 	MirrorsUnknown:      withNote(MirrorsUnknown),
+
+	DrainedDiskAway:    withDrainedDisk(""),
+	DrainedDiskRemoved: withDrainedDisk(wire.DiskRemoved),
 }
 
 // wantFile compares a text with a file, line by line.

@@ -50,6 +50,21 @@ func hasLoss(s wire.ServerOverview) bool {
 	return s.Role == wire.RoleVolume && s.DownSince != 0 || slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.IsBroken() })
 }
 
+// withoutUnrestored lets an unfinished restore stand for the data that it has yet to send. While all disks and servers work, the advice to
+// bring them back would mislead.
+func withoutUnrestored(all []Problem, o *wire.Overview) []Problem {
+	i := slices.IndexFunc(all, func(p Problem) bool { return p.Kind == RestoreUnfinished })
+	if i < 0 || slices.ContainsFunc(Servers(o), hasLoss) {
+		return all
+	}
+	isUnsent := func(p Problem) bool { return p.Kind == VolumesUnreadable || p.Kind == StripesUnreadable }
+	if !slices.ContainsFunc(all, isUnsent) && (o.Survival == nil || o.Survival.Unreadable == 0) {
+		return all
+	}
+	all[i].Unsafe = true
+	return slices.DeleteFunc(all, func(p Problem) bool { return isUnsent(p) || p.Kind == RepairStuck })
+}
+
 // maxVolumes bounds Problem.Volumes.
 const maxVolumes = 10
 

@@ -31,6 +31,9 @@ func TestDisksAreAllDrainedAndWiped(t *testing.T) {
 	for n := 1; n <= 3; n++ {
 		c.must(c.weed(m, "disk drain "+m.disk(n), 0, "can be unmounted"))
 	}
+	c.must(os.Rename(m.disk(1), m.dir+"/unmounted"))
+	c.awaitWeed(m, "status", 1, "The drained disk of", "weed disk replace")
+	c.awaitWeed(m, "disk forget "+m.disk(1), 1, "nothing is lost")
 	m.Kill()
 	for n := 1; n <= 3; n++ {
 		c.must(os.RemoveAll(m.disk(n)))
@@ -44,7 +47,9 @@ func TestDisksAreAllDrainedAndWiped(t *testing.T) {
 
 	c.start(m, 6, "-disks="+m.dir+"/d{4...6}")
 	c.wantObjects(m.s3, "/first")
+	c.awaitWeed(m, "status", 1, "The drained disk of", "weed disk forget")
 	for n := 1; n <= 3; n++ {
+		c.awaitWeed(m, "disk forget "+m.disk(n), 1, "nothing is lost")
 		c.awaitShell(m, "disk.forget -yes "+m.disk(n), "is given up")
 	}
 	c.putObjects(m.s3, "/second")

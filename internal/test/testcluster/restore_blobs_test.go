@@ -49,6 +49,7 @@ func TestAnInterruptedRestoreOfBlobsClosesTheStore(t *testing.T) {
 		awaitClosed()
 		wantAnswer(t, testcluster.Do("POST", master.URL("/dir/assign"), ""), 503, "restore")
 		want(2, "restore from a backup is not finished", "status", flag)
+		want(1, "Nothing can be checked until the restore", "check", flag)
 		want(1, "is not finished", "backup", "-all", flag, "-to="+t.TempDir())
 		if abandons {
 			want(0, "is abandoned", "restore", "-abandon", flag)

@@ -100,6 +100,9 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	if delete(c.uses, who); !r.Leaves && verdict.Replaces == nil && len(c.uses) < maxUsers {
 		c.uses[who] = u
 	}
+	if r.Restoring { // a restore gives an empty store the id of the saved store, so the reports with its former id are stale
+		maps.DeleteFunc(c.uses, func(_ user, old use) bool { return old.Empty && old.ID != r.ID && old.Location == r.Location })
+	}
 	if r.Restoring != c.restoring.Load() {
 		c.noteRestoring()
 	}

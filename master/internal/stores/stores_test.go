@@ -221,3 +221,14 @@ func TestLocationFollowsAMigration(t *testing.T) {
 	at("a:1", "/new", "/old")
 	at("b:1", "/new", "/new")
 }
+
+func TestARestoredStoreIsNoSecondStore(t *testing.T) {
+	f, restoring := begin(t), old
+	restoring.Restoring = true
+	f.want("accepted", wire.StoreReport{ID: "former", Location: old.Location, Server: old.Server, Empty: true})
+	f.want("accepted", restoring)
+	f.warns(wire.StoreRestoring)
+	f.want("accepted", wire.StoreReport{ID: "other", Location: "/other", Server: "b:1", Empty: true})
+	f.want("accepted", restoring)
+	f.warns(wire.StoreRestoring, wire.StoreDifferent)
+}
