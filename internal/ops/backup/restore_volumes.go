@@ -180,7 +180,7 @@ func (f *filler) advance(ctx context.Context, one *flight) error {
 	}
 	switch whole := one.status.Margin >= f.shape.placement(one.Volume).Copies()-1; {
 	case one.status.State == client.ErasureCoded, !isCopied(one.Volume):
-	case one.phase == encoding, !whole:
+	case one.phase == encoding && !one.mayHaveExpired(), !whole:
 		return nil
 	default:
 		if begun, err := f.encode(ctx, one); err != nil || begun {
@@ -188,6 +188,13 @@ func (f *filler) advance(ctx context.Context, one *flight) error {
 		}
 	}
 	return f.release(ctx, one)
+}
+
+// mayHaveExpired reports whether it is time to ask for an encoding again. The vacuum before an encoding drops expired blobs, and the masters
+// do not encode a volume that is empty then.
+func (one *flight) mayHaveExpired() bool {
+	super, err := record.ParseSuperblock(one.Head)
+	return err == nil && !super.TTL.IsZero() && one.status.State == client.ErasureCopies && time.Since(one.probedAt) >= probeEvery
 }
 
 // isCopied reports whether the masters copy and encode a volume. They leave a damaged volume and SeaweedFS's old formats alone.

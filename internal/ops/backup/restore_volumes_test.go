@@ -36,6 +36,7 @@ type simulatedMasters struct {
 	atOnce   int
 	hurried  bool // missing copies are added
 	noCopies bool // no server may take a copy
+	expired  bool // the vacuum before an encoding leaves no blobs
 	sends    int  // that still succeed
 	ranOut   bool // a step has found no space
 
@@ -88,7 +89,7 @@ func (m *simulatedMasters) step(v *simulatedVolume) {
 			return
 		}
 		m.free[best], v.copies = m.free[best]-v.bytes, append(v.copies, best)
-	case len(v.copies) == v.wanted && !v.coded && v.wish == policyAuto:
+	case len(v.copies) == v.wanted && !v.coded && v.wish == policyAuto && !m.expired:
 		for _, disk := range v.copies { // a member builds its shard in the reserve
 			m.free[disk] += v.bytes
 		}
@@ -165,6 +166,9 @@ func (m *simulatedMasters) Erasure(_ context.Context, id uint32) (client.Erasure
 }
 
 func (m *simulatedMasters) SetVolumeErasure(_ context.Context, id uint32, policy string) error {
+	if m.expired && policy == policyAuto && m.volumes[id].wish == policyAuto {
+		return &client.StatusError{Status: http.StatusConflict, Message: "it has no blobs"}
+	}
 	m.volumes[id].wish = policy
 	return nil
 }
@@ -346,6 +350,18 @@ func TestRestoreWritesSeveralDisksAtOnce(t *testing.T) {
 		check(t, m.restore(t.Context()))
 		if m.wantCoded(t, 3); time.Since(began)/time.Minute != 2 {
 			t.Errorf("eight transfers of a minute take %v", time.Since(began))
+		}
+	})
+}
+
+func TestARestoreAwaitsNoEncodingOfExpiredBlobs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newSimulatedMasters(5, 2, 1)
+		v := &m.source.Point.Volumes[0]
+		super := record.Superblock{Version: record.Version3, Placement: placementOf(v), TTL: blob.TTL{Count: 1, Unit: blob.TTLMinute}}
+		v.Head, m.expired = super.AppendBinary(nil), true
+		if check(t, m.restore(t.Context())); len(m.warned) > 0 || m.volumes[1].wish != policyInherit {
+			t.Errorf("the volume is %+v, and the warnings are %q", m.volumes[1], m.warned)
 		}
 	})
 }
