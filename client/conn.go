@@ -74,6 +74,7 @@ type conn struct {
 	answered bool        // a byte of the answer has arrived
 	noReuse  bool
 	detached bool // it is busy, and has given its slot back
+	isNarrow bool // see narrow
 }
 
 func newConn(h *host, nc net.Conn, ioTimeout time.Duration) *conn {

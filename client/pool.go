@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weed/internal/security/trust"
@@ -29,8 +30,9 @@ type hostKey struct {
 
 // host is one server's share of the pool.
 type host struct {
-	addr  string
-	slots chan struct{} // one per connection that is busy and not detached; its capacity is the bound
+	addr     string
+	slots    chan struct{} // one per connection that is busy and not detached; its capacity is the bound
+	detached atomic.Int32  // open downloads
 
 	mu     sync.Mutex
 	users  int // calls between get and put: the host must not be forgotten
@@ -83,7 +85,25 @@ func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, e
 		}
 		return nil, unavailable(to.addr, err)
 	}
-	return newConn(h, nc, p.cfg.IOTimeout), nil
+	cn := newConn(h, nc, p.cfg.IOTimeout)
+	if h.detached.Load() >= unlimitedDownloads {
+		cn.narrow()
+	}
+	return cn, nil
+}
+
+// The kernel lets the window of a connection grow to many MiB, and fills it when the reader pauses. Many paused downloads would use up the
+// machine's memory for TCP. So while a server has many open downloads, new connections get a fixed window, which is enough within a data center.
+const unlimitedDownloads, narrowWindowBytes = 32, 128 << 10
+
+func (cn *conn) narrow() {
+	nc := cn.nc
+	if secured, ok := nc.(*tls.Conn); ok {
+		nc = secured.NetConn()
+	}
+	if tcp, ok := nc.(*net.TCPConn); ok {
+		cn.isNarrow = tcp.SetReadBuffer(narrowWindowBytes) == nil
+	}
 }
 
 func (p *pool) dial(ctx context.Context, to hostKey) (net.Conn, error) {
@@ -138,13 +158,18 @@ func (h *host) takeIdle() *conn {
 // detach frees the slot of a connection that stays busy.
 func (h *host) detach(cn *conn) {
 	cn.detached = true
+	h.detached.Add(1)
 	<-h.slots
 }
 
 // put takes a connection back whose exchange is complete, or drops it.
 func (h *host) put(cn *conn, reusable bool) {
 	hasSlot := !cn.detached
-	cn.detached = false
+	if cn.detached = false; !hasSlot {
+		h.detached.Add(-1)
+	}
+	// The kernel never widens such a window again, so the connection leaves with the crowd.
+	reusable = reusable && (!cn.isNarrow || h.detached.Load() >= unlimitedDownloads/2)
 	h.mu.Lock()
 	h.users--
 	keep := reusable && !h.closed && len(h.idle) < cap(h.slots)

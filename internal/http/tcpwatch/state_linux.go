@@ -24,3 +24,8 @@ func readState(raw syscall.RawConn) (s State, ok bool) {
 	})
 	return s, ok
 }
+
+// limitUnsent makes a write wait while so many bytes wait for the other end's window. A connection also works without that.
+func limitUnsent(raw syscall.RawConn, bytes int) {
+	_ = raw.Control(func(fd uintptr) { _ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, bytes) })
+}

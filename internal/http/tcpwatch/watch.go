@@ -124,9 +124,18 @@ func (w *Watch) Add(tcp *net.TCPConn, raw syscall.RawConn) *Conn {
 	c := &Conn{tcp: tcp, raw: raw, watch: w}
 	w.mu.Lock()
 	w.conns[c] = struct{}{}
+	isCrowd := len(w.conns) > unlimitedConns
 	w.mu.Unlock()
+	if isCrowd {
+		limitUnsent(raw, unsentBytes)
+	}
 	return c
 }
+
+// The kernel queues some MiB for a paused reader, and its memory for TCP is shared by the whole machine. Some hundred readers use that up,
+// and all connections then crawl. So all but the first connections queue only unsentBytes beyond what is in flight. That does not limit
+// their rate, but takes more system calls.
+const unlimitedConns, unsentBytes = 32, 128 << 10
 
 // Begin says that a write begins. It must have no deadline.
 func (c *Conn) Begin() { c.began.Store(c.watch.looks.Load()) }
