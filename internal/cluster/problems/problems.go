@@ -112,6 +112,7 @@ func ofSpace(o *wire.Overview) []Problem {
 		return []Problem{New(NoVolumeServer, nil)}
 	case withSpace < min(fresh.Copies(), up):
 		return []Problem{New(TooFewDisks, Fields{"needed": amount.Of(fresh.Copies(), "volume server")})}
+	case o.Survival != nil && o.Survival.Partial && slots == 0: // a new leader does not know the slots yet
 	case len(o.Unreached) > 0: // their slots are not counted, and ofUnreached names the cause
 	case freeing && withSpace >= fresh.Copies() && fresh.Racks+fresh.DataCenters == 0:
 	case o.Unplaced != "":

@@ -247,3 +247,12 @@ func TestManualListsTheTable(t *testing.T) {
 	}
 	wantFile(t, path, text)
 }
+
+// After a pause of the whole store, a new leader has not heard of any slot yet.
+func TestUnreportedSlotsAreNotCalledFull(t *testing.T) {
+	s := healthyStore()
+	faults[NoFreeSlot](s)
+	if s.Survival = (&wire.Survival{Partial: true}); len(s.findings()) > 0 {
+		t.Errorf("%+v", s.findings())
+	}
+}

@@ -10,7 +10,7 @@ import (
 func TestRefusalsKeepTheirWords(t *testing.T) {
 	for _, row := range errorTable {
 		row = errorTable.Explain(row.Kind)
-		if row.Refusal == wire.RefusedLate { // no release has sent its words without the kind
+		if row.Refusal == wire.RefusedLate || row.Refusal == wire.RefusedRestoring { // no release has sent their words without the kind
 			continue
 		}
 		if byWords := wire.RefusalOf("", row.Text); row.Refusal != "" && byWords != row.Refusal {
