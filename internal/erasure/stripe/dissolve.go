@@ -39,7 +39,10 @@ func (j *Job) Twin() error {
 	// All other columns skip a leaked fragment, so their excuses would stop the set for ever. Only a stripe that may still be whole counts.
 	silent := Identity(j.Column).Shards() - c.positions(c.heard&c.current)
 	for key, h := range c.keys {
-		if !appended[key] && h.have&^h.damaged&c.current != 0 && c.positions(h.have)+silent >= int(j.Column.Data) && !c.isRefuted(h) {
+		// A damaged fragment also shows that the stripe may be live. It counts unless all sources respond, and too few have an intact one.
+		intact := h.have &^ h.damaged
+		hopeless := intact&c.current == 0 && c.positions(intact) < int(j.Column.Data) && silent == 0 && c.failure == nil
+		if !appended[key] && h.have&c.current != 0 && !hopeless && c.positions(h.have)+silent >= int(j.Column.Data) && !c.isRefuted(h) {
 			return c.incomplete(key)
 		}
 	}
