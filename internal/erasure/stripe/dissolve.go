@@ -39,9 +39,9 @@ func (j *Job) Twin() error {
 	// All other columns skip a leaked fragment, so their excuses would stop the set for ever. Only a stripe that may still be whole counts.
 	silent := Identity(j.Column).Shards() - c.positions(c.heard&c.current)
 	for key, h := range c.keys {
-		// A damaged fragment also shows that the stripe may be live. It counts unless all sources respond, and too few have an intact one.
+		// A damaged fragment also shows that the stripe may be live. It counts unless even the silent columns would leave too few intact ones.
 		intact := h.have &^ h.damaged
-		hopeless := intact&c.current == 0 && c.positions(intact) < int(j.Column.Data) && silent == 0 && c.failure == nil
+		hopeless := intact&c.current == 0 && c.positions(intact)+silent < int(j.Column.Data) && c.failure == nil
 		if !appended[key] && h.have&c.current != 0 && !hopeless && c.positions(h.have)+silent >= int(j.Column.Data) && !c.isRefuted(h) {
 			return c.incomplete(key)
 		}
