@@ -69,6 +69,17 @@ func TestStripesChaosLosesADiskDuringARestore(t *testing.T) {
 	t.Parallel()
 	s, _ := startSeparateServers(t, 3, "")
 	s.open()
+	// The tries before the first set are stored as copies, which the slow restore would send for minutes.
+	testcluster.WaitFor(t, "the vacuums have removed those copies", func() error {
+		volumes, err := s.client.VolumeList(t.Context())
+		for i := range volumes {
+			if v := &volumes[i]; v.Column.Set == 0 && v.Size() >= stripeBytes {
+				s.awaitShell(s.m, "volume.vacuum")
+				return fmt.Errorf("volume %d has %d bytes", v.ID, v.Size())
+			}
+		}
+		return err
+	})
 	saved := filepath.Join(t.TempDir(), "backup")
 	s.wantTool(testcluster.Place{}, 0, "", "backup", "-all", "-to="+saved, "-master="+s.m.at.Addr)
 
