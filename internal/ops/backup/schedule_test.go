@@ -58,7 +58,7 @@ func TestANewLeaderReportsTheLossOfTheLastPoint(t *testing.T) {
 	check(t, err)
 	run.Draft.Time, run.Draft.Loss = time.Now(), "it lacks data"
 	check(t, run.Publish(t.Context()))
-	if s.step(t.Context()); reported.Load().Time != 0 || !strings.Contains(reported.Load().Failure, "it lacks data") {
+	if s.step(t.Context()); reported.Load().Time != 0 || !strings.Contains(reported.Load().Failure, "it is incomplete") {
 		t.Errorf("the masters hear %+v", reported.Load())
 	}
 }

@@ -3,10 +3,12 @@
 package testcluster_test
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
 	"weed/internal/test/testcluster"
+	"weed/internal/wire"
 )
 
 // A store of raw blobs has no metadata that could remember the restore.
@@ -42,6 +44,13 @@ func TestAnInterruptedRestoreOfBlobsClosesTheStore(t *testing.T) {
 			})
 		}
 		run := testcluster.Start(t, "restore", "-from="+target, flag, "-rate=10kB")
+		testcluster.WaitFor(t, "the restore has raised the ids, so its mark is on the disk", func() error {
+			var records wire.Records
+			if a := testcluster.Do("GET", master.URL(wire.PathRecords), ""); json.Unmarshal(a.Body, &records) != nil || records.LastVolumeID == 0 {
+				return a.Err()
+			}
+			return nil
+		})
 		awaitClosed()
 		run.Kill()
 		master.Kill()

@@ -149,7 +149,7 @@ func TestCheckJudgesStripes(t *testing.T) {
 	s.awaitFailure("fs.verify", "/bkt/rotten: misses 2 of 3")
 
 	backup := testcluster.Start(t, "backup", "-all", "-server="+s.m.at.Addr, "-secretFile="+s.secret, "-to="+filepath.Join(t.TempDir(), "backup"))
-	if code := backup.Wait(); code != 1 || !strings.Contains(backup.Log(), "1 stripe can't be read") {
+	if code := backup.Wait(); code != 1 || !strings.Contains(backup.Log(), `1 file or object: "bkt/rotten"`) {
 		t.Errorf("a backup: exit code %d", code)
 	}
 	s.filer.Term()
