@@ -15,7 +15,7 @@ func TestReadWaitsForStoppedColumnsThatItNeeds(t *testing.T) {
 	s, c := newStriped(t, 32*mib)
 	content := fakecluster.RandomText(mib)
 	in := writeStriped(t, s, content, mib)
-	c.stop(t, 0, 1) // for good
+	c.stop(t, 0, 1) // permanently
 	resume := c.stop(t, 2)
 	go func() {
 		// Each server is given up once, and then asked again.

@@ -38,7 +38,7 @@ var errEnough = errors.New("too many losses")
 
 // run returns a *Loss if the point is incomplete.
 func (a *audit) run(ctx context.Context) (err error) {
-	a.missing, a.gone, a.loss = map[blob.FileID]bool{}, map[blob.VolumeID]bool{}, Loss{unread: a.point.Unread}
+	a.missing, a.gone, a.loss = map[blob.FileID]bool{}, map[blob.VolumeID]bool{}, Loss{unread: a.point.Unread, damage: damageOf(a.point)}
 	for _, id := range slices.Sorted(maps.Keys(a.named.volumes)) {
 		if i, ok := a.point.Find(uint32(id)); !ok {
 			a.gone[id] = true
@@ -49,7 +49,7 @@ func (a *audit) run(ctx context.Context) (err error) {
 	if err == nil {
 		err = a.nameLosses(ctx)
 	}
-	if a.loss.more = errors.Is(err, errEnough); a.loss.more || err == nil && a.loss.count+len(a.loss.unread) > 0 {
+	if a.loss.more = errors.Is(err, errEnough); a.loss.more || err == nil && (a.loss.count+len(a.loss.unread) > 0 || a.loss.damage != "") {
 		return new(a.loss)
 	}
 	return err

@@ -42,13 +42,15 @@ func (j *job) auditDraft(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("no point was saved, because it could not be checked: %w", err)
 	}
-	p.Loss = joinProblems(nil, p.Loss, cmp.Or(j.unknownWrites, damageOf(p)))
 	p.Complete = p.Loss == ""
 	return nil
 }
 
 // damageOf also covers the blobs that no row names.
 func damageOf(p *repo.Point) string {
+	if p.UnknownWrites != 0 {
+		return fmt.Sprintf("some writes of volume %d are unknown: weed status says more", p.UnknownWrites)
+	}
 	if i := slices.IndexFunc(p.Volumes, func(v repo.Volume) bool { return v.Damage != 0 }); i >= 0 {
 		return fmt.Sprintf("volume %d is damaged on all its servers, and so in the backup: weed shell -c 'volume.check -scrub %[1]d' says more", p.Volumes[i].ID)
 	}

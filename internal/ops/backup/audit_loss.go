@@ -31,11 +31,12 @@ type Loss struct {
 	more   bool // the audit has stopped counting
 	first  []string
 	unread []uint32 // volumes. They are a loss even if no row misses a chunk, because no row names a raw blob
+	damage string   // of a volume. It is a loss for the same reason
 }
 
 func (l *Loss) Error() string {
 	if l.count == 0 {
-		return describeUnread(l.unread)
+		return joinProblems(nil, describeUnread(l.unread), l.damage)
 	}
 	what, names := "1 file or object", strings.Join(l.first, ", ")
 	if l.count > 1 {
@@ -47,7 +48,7 @@ func (l *Loss) Error() string {
 	if l.count > len(l.first) {
 		names += ", and others"
 	}
-	return joinProblems(nil, describeUnread(l.unread), fmt.Sprintf("it lacks data of %s: %s", what, names))
+	return joinProblems(nil, describeUnread(l.unread), fmt.Sprintf("it lacks data of %s: %s", what, names), l.damage)
 }
 
 // IsLoss reports whether an error has a *Loss.

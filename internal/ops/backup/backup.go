@@ -148,9 +148,8 @@ type job struct {
 	damage  error           // of an earlier point
 	awaited map[uint32]bool // volumes that get no second try, because the run has waited for them
 
-	unknownWrites string // of a volume
-	knowsOfLoss   bool   // the last check has found files or objects without their data
-	lacksStripes  bool   // of a set that was copied
+	knowsOfLoss  bool // the last check has found files or objects without their data
+	lacksStripes bool // of a set that was copied
 }
 
 // noteRow sees each row that the point has.

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
@@ -74,7 +73,7 @@ func (j *job) draftVolumes(all []client.Volume) (sets []*client.Volume, total in
 		asOrdinary(&v)
 		v.ID, v.Collection, v.Garbage = listed.ID, listed.Collection, garbageOf(listed)
 		if now[v.ID] = v; listed.HasUnknownWrites() {
-			j.unknownWrites = fmt.Sprintf("some writes of volume %d are unknown: weed status says more", v.ID)
+			j.run.Draft.UnknownWrites = v.ID
 		}
 		if size := int64(listed.Size()); size >= v.Length() {
 			total += size - v.Length()

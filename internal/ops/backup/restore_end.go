@@ -34,7 +34,7 @@ func (s *Source) checkRestored(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("the point is restored, but it could not be checked (%w). Do not repeat the command: run weed check on the restored store", err)
 	}
-	if loss := cmp.Or(s.Point.Loss, damageOf(s.Point)); loss != "" {
+	if loss := s.Point.Loss; loss != "" {
 		s.warn("when the point was saved, its backup has reported that %s", loss)
 	}
 	return nil

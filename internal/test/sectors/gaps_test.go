@@ -137,7 +137,9 @@ func TestUnknownWritesAreBackedUpAndGivenUp(t *testing.T) {
 	}
 	t.Run("restored", func(t *testing.T) {
 		c, s := newCluster(t, 1)
-		must(t, (&backup.Source{Repo: to, Point: saved.Point}).RestoreCluster(t.Context(), c.forBackups()))
+		if err := (&backup.Source{Repo: to, Point: saved.Point}).RestoreCluster(t.Context(), c.forBackups()); !backup.IsLoss(err) {
+			t.Fatalf("the restore must name the loss of raw blobs: %v", err)
+		}
 		c.giveUpUnknownWrites(s[0], id)
 	})
 	c.giveUpUnknownWrites(s[0], id)

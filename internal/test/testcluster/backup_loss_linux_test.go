@@ -134,6 +134,7 @@ func TestBackupAfterTheLossOfAChunk(t *testing.T) {
 	if o, err := s.client.Overview(t.Context()); err != nil || !strings.Contains(o.Backup.Failure, "incomplete") || strings.Contains(o.Backup.Failure, "/copied") {
 		t.Errorf("the status has to show the loss, without its names: %+v, %v", o.Backup, err)
 	}
+	s.wantTool(testcluster.Place{Wrap: released(t, "0.7.0")}, 1, "has format 3", "backup", "-verify", "-to="+saved)
 	s.wantTool(testcluster.Place{}, 1, "/copied", "restore", "-from="+saved, "-dir="+t.TempDir())
 }
 

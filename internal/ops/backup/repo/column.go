@@ -37,6 +37,9 @@ func (s *Segment) FragmentBytes() (n int64) {
 
 // format returns the lowest format that can hold the point.
 func (p *Point) format() byte {
+	if p.Loss != "" {
+		return lossFormat
+	}
 	if slices.ContainsFunc(p.Volumes, func(v Volume) bool { return v.IsColumn() }) {
 		return columnsFormat
 	}

@@ -34,6 +34,8 @@ type Point struct {
 	Loss     string `json:"loss,omitempty"`
 	// Unread has the ids of the volumes that the run could not read to their end, in ascending order. Volumes may have an earlier state of them.
 	Unread []uint32 `json:"unread,omitempty"`
+	// UnknownWrites is the id of a volume whose server did not know all its writes, or 0.
+	UnknownWrites uint32 `json:"unknownWrites,omitempty"`
 	// LostStripes is the only loss that release 0.7.0 records.
 	LostStripes int `json:"lostStripes,omitempty"`
 }

@@ -26,7 +26,8 @@ const (
 )
 
 // The formats. Only a point or a draft with columns has columnsFormat, because releases up to 0.6.0 would take those for ordinary volumes.
-const firstFormat, columnsFormat = 1, 2
+// Only an incomplete point has lossFormat, because release 0.7.0 would verify and restore it with success.
+const firstFormat, columnsFormat, lossFormat = 1, 2, 3
 
 // The last byte of a header.
 const (
@@ -105,8 +106,8 @@ func (k *Key) open(name string, file []byte) ([]byte, error) {
 		return nil, damaged(name, "has a damaged header")
 	}
 	switch kind, body := file[headerBytes-1], file[headerBytes:]; {
-	case file[len(magic)] != firstFormat && file[len(magic)] != columnsFormat:
-		return nil, fmt.Errorf("%s has format %d, and this release reads the formats up to %d: upgrade weed", name, file[len(magic)], columnsFormat)
+	case file[len(magic)] < firstFormat || file[len(magic)] > lossFormat:
+		return nil, fmt.Errorf("%s has format %d, and this release reads the formats up to %d: upgrade weed", name, file[len(magic)], lossFormat)
 	case k == nil && kind == encrypted:
 		return nil, fmt.Errorf("%w: the backup is encrypted: give its key file", ErrKey)
 	case k != nil && kind == plain:
