@@ -190,7 +190,11 @@ func (r *Repo) visit(ctx context.Context, e Entry, seen refSet, segment func(Seg
 			}
 		}
 		if errors.Is(err, ErrDamaged) {
-			if e.isUnconfirmed() { // its run will not keep this chain
+			if e.isUnconfirmed() {
+				// If its run has gone on, the next entry may keep the segments under a new index. Otherwise the run will not keep this chain.
+				if err := r.checkIsLatest(ctx, e); err != nil {
+					return err
+				}
 				continue
 			}
 			if _, gone := r.Target.Get(ctx, e.name); errors.Is(gone, fs.ErrNotExist) {
@@ -203,4 +207,13 @@ func (r *Repo) visit(ctx context.Context, e Entry, seen refSet, segment func(Seg
 		seen.add(c.Index)
 	}
 	return nil
+}
+
+// checkIsLatest returns fs.ErrNotExist if an entry was removed or replaced. A replaced draft may still be there for a moment.
+func (r *Repo) checkIsLatest(ctx context.Context, e Entry) error {
+	all, err := r.entries(ctx)
+	if err == nil && !slices.ContainsFunc(all, func(now Entry) bool { return now.name == e.name }) {
+		return fs.ErrNotExist
+	}
+	return err
 }
