@@ -149,6 +149,7 @@ func (s *bay) keep() {
 	}
 	look := time.NewTicker(m.cfg.HungAfter / 20)
 	defer look.Stop()
+	defer s.saveSectors() // or a stop would lose the sectors that were found since the last round
 	for s.phase.Load() != replaced {
 		select {
 		case <-m.ending:
