@@ -418,7 +418,11 @@ func TestBackupAfterAccidents(t *testing.T) {
 	id, _, _ := strings.Cut(damaged, ",")
 	flipByte(t, filepath.Join(m.dir, id+".dat"), 1000)
 	p.want(1, "volume "+id+" is damaged", backUpAll, server)
-	_, twin := p.restore()
+	p.want(1, "is incomplete: volume "+id+" is damaged", "weed backup -verify")
+	fresh := p.twin(1)
+	twin := fresh.all[0]
+	p.want(1, "is restored, but volume "+id+" is damaged", restoreDir, "-dir="+twin.dir)
+	fresh.alone(twin, "-secretFile="+fresh.secret, "-s3.config="+fresh.identities)
 	for i, fid := range fids {
 		testcluster.WaitFor(t, "the server runs", func() error {
 			return testcluster.Do(http.MethodHead, "http://"+twin.volume+"/"+fid, "").Want(http.StatusOK)
