@@ -104,7 +104,9 @@ func (l *Log) install(s *Successor, published int64) error {
 // decide writes down that it is the log. If it can't be told whether that has come to the disk, it is taken back, or
 // the volume takes no more writes: either log is whole then.
 func (s *Successor) decide(published int64) error {
+	first := s.v.FirstCookie()
 	err := s.v.changeMeta(func(m *meta) bool {
+		m.FirstCookie = first
 		m.Compacted, m.Origin, m.Hollow = &s.idx.Super.Revision, s.content.origin.kept(), 0
 		m.Marked, m.Superblock = s.marked, s.v.spareOf(s.content)
 		m.Revision, m.Clean = s.idx.Super.Revision, &cleanMark{DatBytes: published, IdxBytes: s.idx.Length}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"weed/internal/blob"
 	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/storage/record"
@@ -54,6 +55,8 @@ type meta struct {
 	Compacted *uint16 `json:"compacted,omitempty"`
 	// Origin tells which compaction has made the log; nil if none of ours has.
 	Origin *Origin `json:"origin,omitempty"`
+	// FirstCookie is Volume.FirstCookie, once a compaction may have left that record out.
+	FirstCookie blob.Cookie `json:"firstCookie,omitempty"`
 	// Revision is that of the superblock, where there is no Origin.
 	Revision uint16 `json:"revision,omitempty"`
 	// Extending says that what follows the clean mark is an unfinished Store.Extend.

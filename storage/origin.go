@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weed/internal/blob"
 	"weed/storage/record"
 )
 
@@ -48,6 +49,20 @@ func (o Origin) kept() *Origin {
 
 // Origin returns which compaction has made the log.
 func (v *Volume) Origin() Origin { return v.content.Load().origin }
+
+// FirstCookie returns the random cookie of the first record that the log has ever had, or 0 if that is not known. It tells two volumes
+// with one id apart. A copy does not know it if it was fetched after a compaction, or was compacted by 0.7.0.
+func (v *Volume) FirstCookie() blob.Cookie {
+	c := v.content.Load()
+	if c.origin.Skipped > 0 {
+		return v.currentMeta().FirstCookie
+	}
+	h, err := record.ReadHeader(c.dat, v.superblock.Length())
+	if err != nil || h.Cookie == LostCookie {
+		return 0
+	}
+	return h.Cookie
+}
 
 // Revision returns how often the log was compacted: file offsets mean the same in logs of one revision.
 func (v *Volume) Revision() uint16 { return v.Origin().Revision }

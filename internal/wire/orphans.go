@@ -52,6 +52,10 @@ type OrphanLog struct {
 	Cluster string `json:"cluster,omitempty"`
 	// Committed says that a record from the offset of the request on is known to have been committed.
 	Committed bool `json:"committed,omitempty"`
+	// These fields are only in the response to a request with &key=, and releases up to 0.7.0 send none of them.
+	Blobs       int    `json:"blobs,omitempty"`
+	FirstCookie uint32 `json:"firstCookie,omitempty"` // see storage.Volume.FirstCookie
+	Cookie      uint32 `json:"cookie,omitempty"`      // of that key, 0 if the copy can't give it
 }
 
 // Era is a replication.Era.

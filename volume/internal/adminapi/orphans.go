@@ -2,6 +2,7 @@ package adminapi
 
 import (
 	"math"
+	"strconv"
 
 	"github.com/valyala/fasthttp"
 
@@ -60,6 +61,9 @@ func (s *handler) getOrphanLog(ctx *fasthttp.RequestCtx) {
 	}
 	log := foreign.Describe(v)
 	log.Committed = v.CommittedFrom(after)
+	if key, err := strconv.ParseUint(string(args.Peek("key")), 10, 64); err == nil {
+		foreign.Identify(v, blob.Key(key), &log)
+	}
 	httpx.JSON(ctx, fasthttp.StatusOK, &log)
 }
 

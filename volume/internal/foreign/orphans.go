@@ -1,17 +1,13 @@
 package foreign
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/bits"
 	"slices"
 	"time"
 
 	"weed/client"
-	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"
@@ -126,18 +122,24 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 			return comparison{verdict: wire.OrphanUnrelated}, nil
 		}
 	}
-	if !sure { // offsets mean nothing, so a reclaim has to compare all records
-		return comparison{verdict: wire.OrphanUnproven, records: records, generation: own.Origin}, nil
-	}
 	// A failed write may be left at the end of a log. It was never acknowledged, so the volume does not lack it.
 	ahead := offset < theirs.Length && (order.Short || offset < theirs.Origin.Floor)
-	if offset < theirs.Length && !ahead {
+	if sure && offset < theirs.Length && !ahead {
 		if err := ps.node.Client.GetJSON(ctx, address, fmt.Sprint(wire.PathOrphan, query, "&after=", c.theirs), &theirs); err != nil {
 			return c, fmt.Errorf("%w: %w", storage.ErrWait, err)
 		}
 		ahead = theirs.Committed
 	}
+	if own.Origin != theirs.Origin {
+		if other, err := ps.isOtherVolume(v, address, wire.PathOrphan+query, sure && ahead || !sure && theirs.Length > own.Length); err != nil {
+			return c, fmt.Errorf("%w: %w", storage.ErrWait, err)
+		} else if other {
+			return comparison{verdict: wire.OrphanUnrelated}, nil
+		}
+	}
 	switch {
+	case !sure: // offsets mean nothing, so a reclaim has to compare all records
+		return comparison{verdict: wire.OrphanUnproven, records: records, generation: own.Origin}, nil
 	case ahead:
 		c.verdict, c.records = wire.OrphanAhead, records
 	case ours:
@@ -146,37 +148,6 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 		c.verdict = wire.OrphanUnproven
 	}
 	return c, nil
-}
-
-func (ps *Preparations) isOfOtherStore(cluster string) bool {
-	theirs := clusterid.LineOf(cluster)
-	return theirs.Differs(clusterid.LineOf(ps.node.Cluster())) && theirs != ps.node.Guard.Store().Line()
-}
-
-// beginsOtherwise reports whether two files of one generation are certainly the logs of two volumes. Masters on older records give out a
-// volume's id and its epochs again, but not its random cookies. A damaged copy has to be repaired, so damage must not count: it leaves
-// zeros, a few flipped bits, or a read error.
-func beginsOtherwise(v *replica.Volume, other *otherCopy, end int64) bool {
-	var own, theirs, lost [4]byte // a record begins with its cookie
-	if same, err := sameBefore(v, other, end); same || err != nil {
-		return false
-	}
-	_, ownErr := v.ReadFile(replication.LogStart, own[:])
-	_, err := other.ReadAt(theirs[:], replication.LogStart)
-	flipped := bits.OnesCount32(binary.BigEndian.Uint32(own[:]) ^ binary.BigEndian.Uint32(theirs[:]))
-	return ownErr == nil && err == nil && own != lost && theirs != lost && flipped > 2
-}
-
-// sameBefore reports whether two files of one generation have the same bytes just before an offset. Those include the time of an append.
-func sameBefore(v *replica.Volume, other *otherCopy, offset int64) (bool, error) {
-	from := max(offset-sampleBytes, replication.LogStart)
-	if from >= offset {
-		return true, nil
-	}
-	own, theirs := make([]byte, offset-from), make([]byte, offset-from)
-	_, ownErr := v.ReadFile(from, own)
-	_, err := other.ReadAt(theirs, from)
-	return bytes.Equal(own, theirs), errors.Join(ownErr, err)
 }
 
 // Reclaim appends the records of an orphan replica that the volume lacks, or has in an older form. The status is Running until a pass
