@@ -24,6 +24,8 @@ func serverCell(address string) cell {
 
 func stateOf(s *wire.ServerOverview, leader string) cell {
 	switch {
+	case s.Slow:
+		return cell{Text: "slow", Class: warning}
 	case s.DownSince != 0:
 		return cell{Text: "down", Class: bad}
 	case slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.IsBroken() }):

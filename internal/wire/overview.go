@@ -165,6 +165,7 @@ type ServerOverview struct {
 	Rack       string `json:"rack,omitempty"`
 	Machine    string `json:"machine,omitempty"`
 	DownSince  int64  `json:"downSince,omitempty"`
+	Slow       bool   `json:"slow,omitempty"` // with DownSince: it refuses no connection, and requests still wait for it
 	Draining   bool   `json:"draining,omitempty"`
 	Empty      bool   `json:"empty,omitempty"` // it holds no blobs that anybody would miss
 	FreeSlots  int    `json:"freeSlots"`

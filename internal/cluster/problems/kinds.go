@@ -51,6 +51,7 @@ const (
 	CopiesBehind        Kind = "copies_behind"
 	VolumesDegraded     Kind = "volumes_degraded"
 	EmptyServerDown     Kind = "empty_server_down"
+	ServersSlow         Kind = "servers_slow"
 	MetadataDegraded    Kind = "metadata_degraded"
 	MasterUnfit         Kind = "master_unfit"
 	Settling            Kind = "settling"

@@ -68,6 +68,8 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 	switch {
 	case o.Survival.Partial:
 		return Margin{0, "The leader waits for the reports of volume servers."}
+	case (o.Survival.Unreadable > 0 || losses == 0) && areOnlySlow(o):
+		return Margin{0, "Some volume servers are slow to respond."}
 	case o.Survival.Unreadable > 0:
 		return Margin{0, "The data of " + amount.Of(o.Survival.Unreadable, "volume") + " can't be read now."}
 	case losses == 0:

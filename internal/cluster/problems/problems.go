@@ -31,7 +31,7 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 		if o.Exposed {
 			all = append(all, New(Exposed, nil))
 		}
-		all = withoutUnrestored(all, o)
+		all = withSlowServers(withoutUnrestored(all, o), o)
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
 	return all

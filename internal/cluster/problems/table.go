@@ -220,6 +220,10 @@ var table = []row{
 		then: "It holds no blobs, and is forgotten after an hour."},
 
 	// Somebody should look.
+	{kind: ServersSlow, weight: Warning, unsafe: true,
+		what:    "{count} {count|is|are} slow to respond: {names}.",
+		then:    "Requests wait, or use other disks. Check the load and the network there.",
+		details: []string{"A server that is silent for 30 seconds counts as down."}},
 	{kind: MetadataDegraded, weight: Warning, unsafe: true, origin: ofItsMachine,
 		what:    "The metadata lacks a healthy copy: {subject}.",
 		then:    "Stop no other machine. Repair the disk, or start the missing machine again.",

@@ -101,6 +101,7 @@ var faults = map[Kind]func(*store){
 	NoLeaderAmongOthers: func(s *store) { s.Leader, s.Members[0].MissingSeconds, s.Members[0].Foreign = "", 1, true },
 	DiskRemoved:         withDisk(wire.Disk{State: "missing", Use: wire.DiskRemoved}),
 	ServerDown:          func(s *store) { s.Servers[0].DownSince, s.Servers[0].Volumes = 1, 3 },
+	ServersSlow:         func(s *store) { s.Servers[0].DownSince, s.Servers[0].Slow = 1, true },
 	MasterForeign: func(s *store) {
 		m := &s.Members[0]
 		m.MissingSeconds, m.Foreign, m.Store, m.WantedStore = 1, true, "00000000000000aa", "00000000000000bb"

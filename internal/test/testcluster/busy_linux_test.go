@@ -63,6 +63,28 @@ func TestBusyMachines(t *testing.T) {
 	s.endure(processStop{s.processes()[:2], longestStop})
 }
 
+func TestBusyServersAreSlowBeforeTheyAreLost(t *testing.T) {
+	s := startCheckedStore(t)
+	pids := []int{s.servers[0].PID(), s.servers[1].PID(), s.servers[2].PID()}
+	signalAll(pids, syscall.SIGSTOP)
+	defer signalAll(pids, syscall.SIGCONT)
+	stopped, wasSlow := time.Now(), false
+	for time.Since(stopped) < pause.Limit/2 {
+		text, _ := s.shell(s.m, "status")
+		if wasSlow = wasSlow || strings.Contains(text, "slow to respond:"); strings.Contains(text, "ERROR") {
+			t.Fatalf("after %v:\n%s", time.Since(stopped), text)
+		}
+	}
+	if !wasSlow {
+		t.Error("status has named no slow server")
+	}
+	s.awaitStatus(func(text string) bool {
+		return strings.Contains(text, "can't be read") && !strings.Contains(text, "slow")
+	})
+	signalAll(pids, syscall.SIGCONT)
+	s.awaitHealth()
+}
+
 func TestBusyHoldersOfShards(t *testing.T) {
 	c := testcluster.New(t)
 	c.StartMaster("-garbageThreshold=1")

@@ -42,7 +42,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.Work = h.work(outlooks.Work, o.Servers, vacuumBytes)
 	for _, s := range h.Registry.Down() {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,
-			Machine: s.Machine, DownSince: s.DownSinceSecond, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
+			Machine: s.Machine, DownSince: s.DownSinceSecond, Slow: s.Slow, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
 	}
 	h.Registry.Fronts.DropListed(o.Servers)
 	o.Servers = append(o.Servers, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse)...)

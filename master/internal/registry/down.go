@@ -5,8 +5,10 @@ import (
 	"slices"
 
 	"weed/internal/task/outage"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -23,12 +25,15 @@ type DownServer struct {
 	// DownSinceSecond is in unix seconds. DownEarlier says that the server was already down when this leader's term began.
 	DownSinceSecond int64
 	DownEarlier     bool `json:",omitempty"`
+	// Slow says that the server refuses no connection, and has been silent for less time than a request waits.
+	Slow bool `json:",omitempty"`
 	// Awaited says that only other servers remember the server, and that masters without records wait for it.
 	Awaited bool `json:",omitempty"`
 }
 
 // Down returns the servers that are down, sorted by name. It omits servers whose copies are not missed: ForgetServers removes their records.
 func (rg *Controller) Down() (servers []DownServer) {
+	late := rg.term.Late.Recent(rg.term.Clock.Now())
 	for s := range rg.term.Machine.View().Servers() {
 		if !node.HasReported(s) && !node.IsGivenUp(s) {
 			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), Down: true, Awaited: true, DownEarlier: true, DownSinceSecond: rg.term.Started.Unix()})
@@ -40,10 +45,16 @@ func (rg *Controller) Down() (servers []DownServer) {
 		}
 		if volumes, missed := rg.missedOf(s.ID, &absence); missed {
 			servers = append(servers, DownServer{URL: rg.term.LastAddressOf(s.ID), PublicURL: node.PublicAddress(s), DataCenter: s.DataCenter, Rack: s.Rack,
-				Machine: s.Machine, Volumes: volumes, Down: true, DownSinceSecond: absence.Since.Unix(), DownEarlier: absence.Earlier})
+				Machine: s.Machine, Volumes: volumes, Down: true, DownSinceSecond: absence.Since.Unix(), DownEarlier: absence.Earlier,
+				Slow: slices.Contains(late, string(s.ID)) && rg.isBrief(&absence)})
 		}
 	}
 	return servers
+}
+
+// isBrief reports whether a server has been silent for less time than a request waits. A machine without power also refuses no connection.
+func (rg *Controller) isBrief(absence *topology.Absence) bool {
+	return !absence.Earlier && rg.term.Now().Sub(absence.Since)+term.SilentPulses*rg.term.Cfg.Pulse < pause.Limit
 }
 
 // missedOf counts the volumes that have too few copies because a server is down. That includes volumes of which the server is no longer a
