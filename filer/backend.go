@@ -86,7 +86,7 @@ func (b *Backend) connect() {
 	p.Listings, p.ShortListings = budget.NewResponses(httpapi.ListedAtOnce), budget.NewResponses(httpapi.ShortListedAtOnce)
 	p.Images = imaging.NewWorkers()
 
-	p.Chunks = chunks.New(chunks.Config{Store: s, Client: p.Client, Uploads: b.uploads, Buffers: b.buffers, Windows: p.Windows, Log: log,
+	p.Chunks = chunks.New(chunks.Config{Store: s, Client: p.Client, Uploads: b.uploads, Buffers: b.buffers, UploadBytes: cfg.UploadBytes, Windows: p.Windows, Log: log,
 		Troubles: p.Troubles, Now: now, Clock: clock, FillTime: cfg.FillTime, ClaimTime: cfg.ClaimTime, MissingGrace: cfg.MissingGrace, Alone: cfg.Alone, Near: cfg.Near})
 	p.Files = tree.New(s, p.Chunks, log, now, clock)
 	p.Rules = rules.NewBook(s, rules.Defaults{Collection: cfg.Collection, Replication: cfg.Replication, MastersReplication: cfg.MastersReplication}, log, b.deps.cutoff)

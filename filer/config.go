@@ -31,6 +31,7 @@ type Config struct {
 
 	ChunkBytes        int64 // files are cut into chunks of this size; 4 MiB
 	BufferBytes       int64 // memory of all chunks in flight; 32 MiB, and at least three chunks
+	UploadBytes       int64 // BufferBytes and the memory in which slow uploads collect their bytes; at least 1.5 times BufferBytes
 	RedirectOnRead    bool  // send readers of files of one chunk to the volume server
 	DisableDirListing bool
 	DirListLimit      int           // entries in one page of a listing at most; 10,000

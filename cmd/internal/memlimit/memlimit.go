@@ -68,3 +68,11 @@ func Budget(root fs.FS) int64 {
 	}
 	return 0
 }
+
+// ForUploads returns the memory that uploads may take, or 0 on a small machine, which has none to spare.
+func ForUploads(root fs.FS) int64 {
+	if available := Available(root); available > smallBytes {
+		return min(available/16, 2<<30)
+	}
+	return 0
+}

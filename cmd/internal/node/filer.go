@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"weed/internal/meta/capability"
 
 	"weed/cmd/internal/consul"
+	"weed/cmd/internal/memlimit"
 	filerstore "weed/filer/store"
 	"weed/internal/blob"
 	"weed/internal/meta/paused"
@@ -37,6 +39,7 @@ type filerFlags struct {
 	collection         string
 	defaultReplication string
 	maxMB              int
+	uploadMemoryMB     int
 	redirectOnRead     bool
 	disableDirListing  bool
 	dirListLimit       int
@@ -63,6 +66,8 @@ func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "", "The `name` of this server's data center. Reads try the copies there first, and writes "+
 		"prefer volumes that have a copy there. In weed server, the default is the data center of the volume server.")
 	flags.IntVar(&f.maxMB, prefix+"maxMB", 4, "Split files into chunks of this size in `MB`.")
+	flags.IntVar(&f.uploadMemoryMB, prefix+"uploadMemoryMB", 0, "The most memory for the data of uploads, in `MB`. With more, slow uploads get longer "+
+		"stripes. The default is a sixteenth of the machine's memory, up to 2048.")
 	flags.DurationVar(&f.claimTime, prefix+"claimTime", 15*time.Minute, "If a filer has crashed or hangs, the other filers of its store "+
 		"delete its unfinished uploads after this `time`.")
 }
@@ -88,6 +93,10 @@ func (f *filerFlags) config(n node, masters []string) (filer.Config, error) {
 	check("defaultReplicaPlacement", err)
 	cfg.ChunkBytes, err = cli.Megabytes(f.prefix+"maxMB", f.maxMB, 256)
 	errs = append(errs, err)
+	cfg.UploadBytes = int64(f.uploadMemoryMB) << 20
+	if least := max(leastUploadMemoryMB, 5*f.maxMB); f.uploadMemoryMB != 0 && (f.uploadMemoryMB < least || f.uploadMemoryMB > mostUploadMemoryMB) {
+		check("uploadMemoryMB", fmt.Errorf("give a number from %d to %d, or leave the flag out", least, mostUploadMemoryMB))
+	}
 	if f.dirListLimit < 1 || f.dirListLimit > filerstore.MaxListLimit {
 		check("dirListLimit", errors.New("give a number from 1 to 10000"))
 	}
@@ -167,6 +176,7 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 		cfg.BufferBytes = max(cfg.BufferBytes, gatewayBuffers(MemoryLimit(), n.memoryShare))
 		defer holdHeapRoom(n.memoryShare)()
 	}
+	fitUploads(&cfg, memlimit.ForUploads(os.DirFS("/")))
 	cfg.Alone, g.masters, g.trust = alone, cfg.Masters, n.guard.Peers()
 	cfg.Guard, g.cfg.Guard = n.guardOf("filer"), n.guardOf("s3")
 	g.cfg.Origins, g.cfg.Guard.Origins = cmp.Or(g.origins, g.cfg.Guard.Origins).List(), nil // a bucket's own rules come first

@@ -12,6 +12,7 @@ import (
 	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/memlimit"
 	"weed/cmd/internal/supervisor"
+	"weed/filer"
 )
 
 // MemoryLimit returns the memory of the container or of a small machine in bytes, or 0 if there is no such limit.
@@ -77,6 +78,18 @@ const bufferBytesPerDisk, mostBufferBytes = 32 << 20, 512 << 20
 // diskBuffers returns the memory for the chunks of a machine with several disks. Its gateway has only a quarter of a limit.
 func diskBuffers(limit int64, disks int) int64 {
 	return min(int64(disks)*bufferBytesPerDisk, mostBufferBytes, cmp.Or(limit/16, mostBufferBytes))
+}
+
+// The bounds of -uploadMemoryMB. The least value has space for the default buffers of a filer.
+const leastUploadMemoryMB, mostUploadMemoryMB = 48, 1 << 20
+
+// fitUploads applies the operator's limit for uploads, or else the machine's. Only slow uploads gain from more memory, so the buffers never grow.
+func fitUploads(cfg *filer.Config, machineBytes int64) {
+	if cfg.UploadBytes == 0 {
+		cfg.UploadBytes = machineBytes
+	} else {
+		cfg.BufferBytes = min(cfg.BufferBytes, cfg.UploadBytes/3*2)
+	}
 }
 
 // ballastBytes is how much garbage may gather between two collections, at least.

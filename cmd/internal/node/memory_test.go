@@ -1,15 +1,18 @@
 package node
 
 import (
+	"fmt"
 	"log/slog"
 	"math"
 	"runtime/debug"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/memlimit"
+	"weed/filer"
 )
 
 func TestRespectMemoryLimit(t *testing.T) {
@@ -72,6 +75,18 @@ func TestFullBuffersFitIntoTheGatewaysShare(t *testing.T) {
 	for range 5 {
 		if needed := shortage.Needed(heap, limit); needed != 0 {
 			t.Fatalf("buffers of %d MiB need %d MiB", buffers>>20, needed>>20)
+		}
+	}
+}
+
+func TestUploadMemoryFollowsTheMachine(t *testing.T) {
+	for _, c := range []struct{ machineMB, flagMB, buffersMB, totalMB int64 }{
+		{2048, 0, 256, 0}, {16 << 10, 0, 256, 1024}, {256 << 10, 0, 256, 2048}, {16 << 10, 96, 64, 96}, {2048, 900, 256, 900},
+	} {
+		cfg := filer.Config{BufferBytes: 256 << 20, UploadBytes: c.flagMB << 20}
+		fitUploads(&cfg, memlimit.ForUploads(fstest.MapFS{"proc/meminfo": {Data: fmt.Appendf(nil, "MemTotal: %d kB", c.machineMB<<10)}}))
+		if cfg.BufferBytes>>20 != c.buffersMB || cfg.UploadBytes>>20 != c.totalMB {
+			t.Errorf("%+v: %d of %d MiB", c, cfg.BufferBytes>>20, cfg.UploadBytes>>20)
 		}
 	}
 }

@@ -39,6 +39,7 @@ type Pool struct {
 	mu        sync.Mutex
 	spare     map[int][][]byte // by capacity
 	used      int64            // bytes in use
+	peak      int64            // of used, since Trim
 	allocated int64            // bytes in use and in spare
 }
 
@@ -119,20 +120,40 @@ func (p *Pool) make(n int) []byte {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.used += int64(n)
-	if list := p.spare[n]; len(list) > 0 {
-		p.spare[n] = list[:len(list)-1]
-		return list[len(list)-1]
+	p.peak = max(p.peak, p.used)
+	if len(p.spare[n]) > 0 {
+		return p.takeSpare(n)
 	}
 	p.allocated += int64(n)
-	for size, list := range p.spare { // evict spare buffers of other sizes to stay within the limit
-		for len(list) > 0 && p.allocated > p.total+p.total/4 {
-			list[len(list)-1] = nil
-			list = list[:len(list)-1]
-			p.allocated -= int64(size)
-		}
-		p.spare[size] = list
-	}
+	p.evict(p.total + p.total/4)
 	return make([]byte, n)
+}
+
+func (p *Pool) takeSpare(size int) []byte {
+	list := p.spare[size]
+	b := list[len(list)-1]
+	list[len(list)-1], p.spare[size] = nil, list[:len(list)-1]
+	return b
+}
+
+// evict leaves spare buffers to the garbage collector, until the pool has at most so many bytes.
+func (p *Pool) evict(limit int64) {
+	for size := range p.spare {
+		for len(p.spare[size]) > 0 && p.allocated > limit {
+			p.allocated -= int64(len(p.takeSpare(size)))
+		}
+	}
+}
+
+// Trim evicts the spare memory that was not needed since the last call, and returns its size. A busy pool keeps twice its peak, because
+// its buffers have several sizes.
+func (p *Pool) Trim() int64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	before := p.allocated
+	p.evict(2 * p.peak)
+	p.peak = p.used
+	return before - p.allocated
 }
 
 // Put returns a buffer to the pool. The buffer must have the capacity that it had from Get or Try.

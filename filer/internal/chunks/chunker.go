@@ -50,14 +50,15 @@ func (c *chunker) write(ctx context.Context, p []byte) error {
 	if c.chunk == nil && c.parked.bytes == 0 {
 		c.oldest = time.Now()
 	}
-	if c.chunk == nil && c.client.speed != quickSpeed && c.isContended(0) {
-		if c.parked.bytes+int64(len(p)) < c.largest && c.parked.add(p) {
+	if c.chunk == nil && c.client.speed != quickSpeed && (c.parked.bytes > 0 || c.isContended(0)) {
+		full := c.parked.bytes+int64(len(p)) >= c.largest
+		if !full && c.parked.add(p) {
 			if len(c.parked.pages) == 1 {
 				c.checkSoon(ctx)
 			}
 			return nil
 		}
-		if c.client.speed == slowSpeed { // a new client may be quick, and must not get a tiny chunk
+		if full || c.client.speed == slowSpeed { // a new client may be quick, and must not get a tiny chunk
 			return c.storeParked(ctx, p)
 		}
 	}
@@ -92,7 +93,7 @@ func (c *chunker) begin(ctx context.Context, end int64) (err error) {
 	if left > 0 {
 		want = min(want, left)
 	}
-	if c.chunk, c.limit = c.pipeline.nextStripe(ctx, want, left); c.chunk == nil {
+	if c.chunk, c.limit = c.pipeline.nextStripe(ctx, want, left, end > 0); c.chunk == nil {
 		if c.chunk, err = c.pipeline.nextChunk(ctx, want); err != nil {
 			return err
 		}
@@ -120,14 +121,14 @@ func (c *chunker) check(ctx context.Context) {
 	}
 	c.client.look()
 	slow, paused, due := c.client.speed == slowSpeed, time.Since(c.client.asked) >= pausedTime, time.Since(c.oldest) >= c.fillTime
-	if slow {
+	if slow || c.parked.bytes > 0 {
 		c.pipeline.uncount() // it must not shorten the stripes of others
 	}
 	if c.chunk != nil {
 		age, own := time.Since(c.begun), cap(c.chunk.data)
 		needed := c.holdsOthersUp(age)
 		switch {
-		case slow && !due && (needed || c.isContended(own)) && c.park():
+		case c.client.speed != quickSpeed && !due && (needed || c.isContended(own)) && c.park():
 		case due, needed, slow && age >= pausedTime && c.buffers.Crowded(int64(own)):
 			c.send(ctx, 2*int64(len(c.chunk.data)))
 		}

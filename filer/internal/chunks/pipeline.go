@@ -64,8 +64,9 @@ func (v *pipeline) nextChunk(ctx context.Context, want int64) (*payload, error) 
 }
 
 // nextStripe is nextChunk for a stripe, and also returns how much data the buffer takes. left is the rest of the content, if it is positive.
+// If those bytes have arrived already, the buffer is soon free again, and shortens no other stripe.
 // The buffer is nil if the next bytes are to be an ordinary chunk, for whatever reason.
-func (v *pipeline) nextStripe(ctx context.Context, want, left int64) (content *payload, limit int) {
+func (v *pipeline) nextStripe(ctx context.Context, want, left int64, arrived bool) (content *payload, limit int) {
 	key, ok := v.at.forStripes()
 	if !ok || want < 2*stripe.MinPieceBytes { // no scheme has fewer than two pieces
 		return nil, 0
@@ -79,7 +80,7 @@ func (v *pipeline) nextStripe(ctx context.Context, want, left int64) (content *p
 	if class == 0 {
 		return nil, 0
 	}
-	if !v.counted {
+	if !v.counted && !arrived {
 		v.counted = true
 		memory.uploads.Add(1)
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	// A client is slow if the upload waits for it for slowTime before sampleBytes have arrived.
 	sampleBytes, slowTime = 256 << 10, 200 * time.Millisecond
+	// A client is moderate if it keeps sending fewer bytes per second. It would hold the buffer of a stripe for seconds.
+	quickRate = 5 << 20
 	// pausedTime without a window makes a client give up its pages, if others use half of them. So pages are left for clients on slow links.
 	pausedTime = time.Second
 	pageBytes  = buffers.WindowBytes
@@ -22,7 +24,7 @@ const (
 type speed int
 
 const (
-	unknownSpeed speed = iota
+	moderateSpeed speed = iota // or not known yet. Such a client parks its bytes while there are pages, and is treated as quick otherwise
 	quickSpeed
 	slowSpeed
 )
@@ -33,6 +35,7 @@ type speedometer struct {
 	asked  time.Time     // since when the upload has been waiting for the next window
 	waited time.Duration // for the earlier windows of this sample
 	bytes  int           // of this sample
+	behind time.Duration // how much longer the earlier samples have taken than at quickRate
 }
 
 // arrived counts a window.
@@ -40,7 +43,13 @@ func (m *speedometer) arrived(bytes int) {
 	m.look()
 	m.waited += time.Since(m.asked)
 	if m.bytes += bytes; m.bytes >= sampleBytes {
-		if m.waited < slowTime {
+		// The bounds let a client that has changed its speed be judged again within seconds.
+		m.behind = min(max(m.behind+m.waited-time.Duration(m.bytes)*time.Second/quickRate, -time.Second), time.Second)
+		switch {
+		case m.waited >= slowTime:
+		case m.behind > 0:
+			m.speed = moderateSpeed
+		default:
 			m.speed = quickSpeed
 		}
 		m.waited, m.bytes = 0, 0

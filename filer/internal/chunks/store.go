@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -36,6 +37,7 @@ type Config struct {
 	Now      func() time.Time
 	Clock    *trustedtime.Clock // may be nil
 
+	UploadBytes  int64         // memory of Buffers and of the pages of slow uploads together; the pages get at least half as much as Buffers
 	FillTime     time.Duration // after this time a partly filled chunk is stored
 	ClaimTime    time.Duration // how long the claims of a stopped process stay valid
 	MissingGrace time.Duration // how long a chunk has to be missing until its deletion counts as done
@@ -74,7 +76,7 @@ type Store struct {
 func New(cfg Config) *Store {
 	s := &Store{cfg: cfg, can: capability.Of(cfg.Store), md5s: lanes.NewPool(lanes.MD5), sha256s: lanes.NewPool(lanes.SHA256), copies: newCopyBuffers(),
 		aheads: semaphore.NewWeighted(maxAheadOfAll * chunkWeight), stripes: newStripeMemory(cfg.Buffers), stallTime: stallTime,
-		pages:     buffers.New(cfg.Buffers.Total() / 2),
+		pages:     buffers.New(max(cfg.UploadBytes-cfg.Buffers.Total(), cfg.Buffers.Total()/2)),
 		computing: buffers.Named(budget.Fragments, max(cfg.Buffers.Total()/4, leastComputeBytes)), suspects: make(chan suspect, maxSuspects),
 		late: lateServers{after: lateAfter, limit: pause.Limit, tried: map[string]time.Time{}}}
 	s.life, s.end = context.WithCancel(context.Background())
@@ -96,7 +98,7 @@ func (s *Store) Capabilities() *capability.Store { return &s.can }
 // Run renews claims and deletes garbage until ctx ends. Then it releases the claims.
 func (s *Store) Run(ctx context.Context) {
 	var group sync.WaitGroup
-	for _, work := range []func(context.Context){s.claims.renew, s.drops.run, s.sweepAll, s.cleanClaims, s.reportSuspects} {
+	for _, work := range []func(context.Context){s.claims.renew, s.drops.run, s.sweepAll, s.cleanClaims, s.reportSuspects, s.freeSpareMemory} {
 		group.Go(func() { work(s.life) })
 	}
 	s.cleaner.run(ctx)
@@ -111,6 +113,16 @@ func (s *Store) Run(ctx context.Context) {
 	s.end()
 	group.Wait()
 	s.cleaner.group.Wait()
+}
+
+// freeSpareMemory gives back the buffers that were not needed for a minute, until ctx ends.
+func (s *Store) freeSpareMemory(ctx context.Context) {
+	const worthCollecting = 32 << 20
+	for pause.For(ctx, time.Minute) {
+		if s.cfg.Buffers.Trim()+s.cfg.Windows.Trim()+s.pages.Trim()+s.computing.Trim() >= worthCollecting {
+			debug.FreeOSMemory() // an idle process collects its garbage only rarely
+		}
+	}
 }
 
 // CloseClaims takes no more fids from the open claims. Each is released when its uploads are settled.
