@@ -96,6 +96,9 @@ func (k Columns) Put(ctx context.Context, set *wire.SetLocation, fid blob.FileID
 	}
 	o.body = data
 	o.header = append(o.header, Field{wire.HeaderWhileConnected, "1"}, Field{pairPrefix + stripe.Pair, h.Text(fid.Key)})
+	if blocks := h.BlocksText(fid.Key); blocks != "" {
+		o.header = append(o.header, Field{pairPrefix + stripe.BlocksPair, blocks})
+	}
 	for _, name := range sortedKeys(pairs) {
 		o.header = append(o.header, Field{pairPrefix + name, pairs[name]})
 	}
@@ -117,13 +120,22 @@ type FragmentOptions struct {
 	Timeout time.Duration // for the beginning of the response; 0 is Config.IOTimeout
 	// Patient waits for a server that misses a probe, or pauses in its response. It is for a reader that has no other way.
 	Patient bool
+	// ByBlocks says that only the Range has to be verified, and not the whole fragment.
+	ByBlocks bool
 }
 
 // Open reads a fragment from its column, and also returns the text of its stripe.Header. ErrNotFound says that this column lacks the key.
 // set is nil if it is dissolved.
 func (k Columns) Open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (d *Download, header string, err error) {
-	if d, header, err = k.open(ctx, set, fid, opts); err == nil {
-		return d, header, nil
+	d, texts, err := k.OpenWithPairs(ctx, set, fid, opts)
+	return d, texts.Stripe, err
+}
+
+// OpenWithPairs is Open that also returns the checksums of the blocks.
+func (k Columns) OpenWithPairs(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (*Download, stripe.Texts, error) {
+	d, texts, err := k.open(ctx, set, fid, opts)
+	if err == nil {
+		return d, texts, nil
 	}
 	// The column may have moved. The reader does not wait for the masters, which may have lost the same disk.
 	if set != nil && ctx.Err() == nil {
@@ -131,24 +143,27 @@ func (k Columns) Open(ctx context.Context, set *wire.SetLocation, fid blob.FileI
 			k.c.startLookup(set.First)
 		}
 	}
-	return nil, "", fmt.Errorf("download %s: %w", fid, err)
+	return nil, stripe.Texts{}, fmt.Errorf("download %s: %w", fid, err)
 }
 
-func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (*Download, string, error) {
+func (k Columns) open(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts FragmentOptions) (*Download, stripe.Texts, error) {
 	if isOrdinary(set, fid.Volume) {
 		return k.openOrdinary(ctx, fid, opts)
 	}
 	o, err := k.request(set, fasthttp.MethodGet, fid, !opts.Patient)
 	if err != nil {
-		return nil, "", err
+		return nil, stripe.Texts{}, err
 	}
 	o.use, o.timeout = trust.Read, opts.Timeout
 	if opts.Range != "" {
 		o.header = append(o.header, Field{fasthttp.HeaderRange, opts.Range})
+		if opts.ByBlocks {
+			o.header = append(o.header, Field{wire.HeaderBlocks, "1"})
+		}
 	}
 	cn, err := k.c.start(ctx, o)
 	if err != nil {
-		return nil, "", err
+		return nil, stripe.Texts{}, err
 	}
 	return k.download(ctx, cn, o, opts)
 }
@@ -163,7 +178,7 @@ func isOrdinary(set *wire.SetLocation, volume blob.VolumeID) bool {
 }
 
 // openOrdinary asks each copy of a former column once.
-func (k Columns) openOrdinary(ctx context.Context, fid blob.FileID, opts FragmentOptions) (*Download, string, error) {
+func (k Columns) openOrdinary(ctx context.Context, fid blob.FileID, opts FragmentOptions) (*Download, stripe.Texts, error) {
 	locations, at, failure := k.c.lookup(ctx, uint32(fid.Volume))
 	for _, l := range k.c.silentLast(k.c.order(locations)) {
 		cn, o, err := k.c.get(ctx, l.URL, fid.String(), "", (&DownloadOptions{Range: opts.Range}).header(), !opts.Patient)
@@ -175,21 +190,21 @@ func (k Columns) openOrdinary(ctx context.Context, fid blob.FileID, opts Fragmen
 		}
 	}
 	k.c.lookups.forget(uint32(fid.Volume), at)
-	return nil, "", failure
+	return nil, stripe.Texts{}, failure
 }
 
-func (k Columns) download(ctx context.Context, cn *conn, o *outgoing, opts FragmentOptions) (*Download, string, error) {
+func (k Columns) download(ctx context.Context, cn *conn, o *outgoing, opts FragmentOptions) (*Download, stripe.Texts, error) {
 	if opts.Patient {
 		cn.setTimeout(k.c.cfg.IOTimeout)
 	} else {
 		cn.setTimeout(min(fragmentBodyTimeout, k.c.cfg.IOTimeout))
 	}
 	if status := cn.head.StatusCode(); status != http.StatusOK && status != http.StatusPartialContent {
-		return nil, "", k.c.finishError(ctx, cn, o)
+		return nil, stripe.Texts{}, k.c.finishError(ctx, cn, o)
 	}
-	header := string(cn.head.Peek(stripe.Pair))
+	texts := stripe.Texts{Stripe: string(cn.head.Peek(stripe.Pair)), Blocks: string(cn.head.Peek(stripe.BlocksPair))}
 	d, err := k.c.newDownload(ctx, cn, o, o.fid, true)
-	return d, header, err
+	return d, texts, err
 }
 
 // Suspect asks a column to repair a fragment.
@@ -212,4 +227,32 @@ func (k Columns) delete(ctx context.Context, set *wire.SetLocation, fid blob.Fil
 		return err
 	}
 	return k.c.callJSON(ctx, o, response)
+}
+
+// deleteTogether deletes fragments of one column with one request, and returns the sizes of those that it has deleted. It returns nothing
+// for an ordinary volume, and after any failure: a single delete has the better error, and also works with 0.7.0.
+func (k Columns) deleteTogether(ctx context.Context, volume blob.VolumeID, fids []string) (sizes map[string]int64) {
+	set, err := k.forDelete(ctx, volume)
+	if err != nil || isOrdinary(set, volume) {
+		return nil
+	}
+	to, err := k.request(set, fasthttp.MethodPost, blob.FileID{Volume: volume}, true)
+	if err != nil {
+		return nil
+	}
+	path := fmt.Sprintf("%s?volumeId=%d&set=%d&epoch=%d&fids=%s", wire.PathColumnDelete, volume, set.Set, set.Columns[uint32(volume)-set.First].Epoch,
+		url.QueryEscape(strings.Join(fids, ";")))
+	if k.c.callJSON(ctx, &outgoing{method: to.method, host: to.host, path: path, idempotent: true, watched: true}, &sizes) != nil {
+		return nil
+	}
+	return sizes
+}
+
+// forDelete is Locate with a fresh set, because a former holder that is cut off from the masters would confirm a deletion.
+func (k Columns) forDelete(ctx context.Context, volume blob.VolumeID) (*wire.SetLocation, error) {
+	set, err := k.Locate(ctx, volume)
+	if set != nil {
+		return k.Relocate(ctx, volume)
+	}
+	return nil, err
 }

@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/security/trust"
+	"weed/internal/wire"
 )
 
 // Delete deletes a blob on every copy and returns the content bytes it had. A blob that is not there is
@@ -34,10 +35,7 @@ func (c *Client) delete(ctx context.Context, fid string) (int64, error) {
 	if err != nil || strings.ContainsAny(fid, "?#% ") {
 		return 0, invalid("fid %.100q", fid)
 	}
-	set, err := c.Columns().Locate(ctx, id.Volume)
-	if set != nil { // a former holder that is cut off from the masters would confirm the deletion
-		set, err = c.Columns().Relocate(ctx, id.Volume)
-	}
+	set, err := c.Columns().forDelete(ctx, id.Volume)
 	if err != nil {
 		return 0, err
 	}
@@ -77,20 +75,49 @@ func (c *Client) DeleteMany(ctx context.Context, fids []string) []DeleteResult {
 	limit := make(chan struct{}, deletesAtOnce)
 	var wg sync.WaitGroup
 	for _, group := range groups {
-		next := new(atomic.Int64)
-		for range min(deletesPerServer, len(group)) {
+		wg.Go(func() {
 			limit <- struct{}{}
-			wg.Go(func() {
-				defer func() { <-limit }()
-				for k := next.Add(1) - 1; k < int64(len(group)); k = next.Add(1) - 1 {
-					r := &results[group[k]]
-					r.Size, r.Err = c.Delete(ctx, r.FID)
-				}
-			})
-		}
+			group = c.deleteFragments(ctx, group, results)
+			<-limit
+			next := new(atomic.Int64)
+			for range min(deletesPerServer, len(group)) {
+				limit <- struct{}{}
+				wg.Go(func() {
+					defer func() { <-limit }()
+					for k := next.Add(1) - 1; k < int64(len(group)); k = next.Add(1) - 1 {
+						r := &results[group[k]]
+						r.Size, r.Err = c.Delete(ctx, r.FID)
+					}
+				})
+			}
+		})
 	}
 	wg.Wait()
 	return results
+}
+
+// deleteFragments deletes the fragments among some results, with one request for each run in a column. It returns the other indices.
+func (c *Client) deleteFragments(ctx context.Context, group []int, results []DeleteResult) (left []int) {
+	volumeOf := func(i int) blob.VolumeID {
+		id, _ := blob.ParseFileID(results[i].FID) // groupByServer has checked it
+		return id.Volume
+	}
+	for len(group) > 0 {
+		volume, fids := volumeOf(group[0]), []string(nil)
+		for len(fids) < min(len(group), wire.MostColumnDeletes) && volumeOf(group[len(fids)]) == volume {
+			fids = append(fids, results[group[len(fids)]].FID)
+		}
+		sizes := c.Columns().deleteTogether(ctx, volume, fids)
+		for _, i := range group[:len(fids)] {
+			if size, deleted := sizes[results[i].FID]; deleted {
+				results[i].Size = size
+			} else {
+				left = append(left, i)
+			}
+		}
+		group = group[len(fids):]
+	}
+	return left
 }
 
 // groupByServer returns the indices of the fids by the server that is asked first. A fid that cannot be

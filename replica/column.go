@@ -57,6 +57,26 @@ func (v *Volume) DeleteFragment(key blob.Key, cookie blob.Cookie) (size int64, e
 	return op.Size, err
 }
 
+// DeleteFragments is DeleteFragment with one sync for all. It returns the sizes of the fragments that it has deleted.
+func (v *Volume) DeleteFragments(fids []blob.FileID) (map[blob.FileID]int64, error) {
+	ops, sizes := make([]*operation, len(fids)), map[blob.FileID]int64{}
+	for i, fid := range fids {
+		ops[i] = operations.Get().(*operation)
+		defer ops[i].release()
+		v.PrepareDelete(&ops[i].Change, fid.Key, fid.Cookie)
+		ops[i].fragment = stripe.Delete
+	}
+	if err := v.doAll(ops...); err != nil {
+		return nil, err
+	}
+	for i, op := range ops {
+		if op.err == nil {
+			sizes[fids[i]] = op.Size
+		}
+	}
+	return sizes, nil
+}
+
 // judgeFragment is called in the turn that appends the operation.
 func (v *Volume) judgeFragment(op *operation) {
 	c, fid := v.Column(), blob.FileID{Key: op.Needle.Key, Cookie: op.Needle.Cookie}

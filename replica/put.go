@@ -62,6 +62,14 @@ func (v *Volume) Delete(key blob.Key, cookie blob.Cookie) (size int64, err error
 
 // do queues an operation and waits for its answer.
 func (v *Volume) do(op *operation) error {
+	if err := v.doAll(op); err != nil {
+		return err
+	}
+	return op.err
+}
+
+// doAll queues some operations at once, so that they share a sync. Unless it fails, each has its answer.
+func (v *Volume) doAll(ops ...*operation) error {
 	v.mu.Lock()
 	if v.closed {
 		v.mu.Unlock()
@@ -71,7 +79,7 @@ func (v *Volume) do(op *operation) error {
 		v.mu.Unlock()
 		return fmt.Errorf("volume %d: %w", v.ID(), v.Unwritable())
 	}
-	v.waiting = append(v.waiting, op)
+	v.waiting = append(v.waiting, ops...)
 	switch {
 	case v.flying.Load(), v.turns != taken && v.gather.lacks(v.queued()):
 		// Another turn follows anyhow: after the batch in flight, or when enough have come to share the next one.
@@ -81,8 +89,10 @@ func (v *Volume) do(op *operation) error {
 	default:
 		v.unlock(true)
 	}
-	<-op.done
-	return op.err
+	for _, op := range ops {
+		<-op.done
+	}
+	return nil
 }
 
 // appendNext decides the next operations: all that wait, up to the bounds of a batch. It returns false if it did nothing.

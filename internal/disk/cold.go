@@ -30,6 +30,7 @@ type coldReads struct {
 	// no help, because most virtual disks have it set.
 	score atomic.Int32
 	loads atomic.Uint32
+	spins atomic.Bool // see Watch.NoteSpins
 }
 
 func newColdReads() *coldReads {
@@ -88,6 +89,12 @@ func (d *dataFile) Load(offset, length int64) {
 		}
 	}
 }
+
+// NoteSpins passes the result of Spins on to the disk's files.
+func (w *Watch) NoteSpins(spins bool) { w.cold.spins.Store(spins) }
+
+// Spins is for vfs.Spins.
+func (d *dataFile) Spins() bool { return d.watch.cold.spins.Load() }
 
 // Cached is for vfs.Cached.
 func (d *dataFile) Cached(offset, length int64) bool { return vfs.Cached(d.File, offset, length) }

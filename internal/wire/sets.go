@@ -17,7 +17,17 @@ const (
 	PathColumnFragment = "/internal/column/fragment"
 	// PathColumnSuspect reports a fragment that a reader had to compute: POST ?fid= -> {}. The server repairs it in the background.
 	PathColumnSuspect = "/internal/column/suspect"
+	// PathColumnDelete deletes fragments with one sync: POST ?volumeId=&set=&epoch=&fids= with a semicolon between the file ids -> an object
+	// with the size of each fragment that was deleted. A DELETE of one of the others says why it was not. Releases up to 0.7.0 lack the route.
+	PathColumnDelete = "/internal/column/delete"
 )
+
+// MostColumnDeletes bounds the file ids of a request to PathColumnDelete.
+const MostColumnDeletes = 64
+
+// HeaderBlocks lets a column verify only the blocks of the requested range. Without it, any range has the whole fragment verified, on
+// which checks rely.
+const HeaderBlocks = "Weed-Blocks"
 
 // HeaderColumn has the epoch of a column in decimal, in a request for a fragment under its file id. A server that does not have the
 // column in that epoch responds with 409 and RefusedOtherColumn, and never redirects. So a 404 says that this column lacks the key.

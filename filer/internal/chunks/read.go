@@ -60,8 +60,9 @@ type piece struct {
 	chunk         *codec.Chunk
 	offset        int64 // within the blob
 	length        int64
-	interruptions int  // responses that have broken off since the last bytes
-	stalled       bool // the last of them has timed out
+	appetite      int64 // how much of it is worth computing at once; 0 is firstAppetite
+	interruptions int   // responses that have broken off since the last bytes
+	stalled       bool  // the last of them has timed out
 }
 
 // byteRange returns the Range header for a piece, "" for a whole blob.
@@ -69,7 +70,11 @@ func (p *piece) byteRange() string {
 	if p.offset == 0 && p.length == p.chunk.BlobSize() {
 		return ""
 	}
-	return "bytes=" + strconv.FormatInt(p.offset, 10) + "-" + strconv.FormatInt(p.offset+p.length-1, 10)
+	return rangeOf(p.offset, p.length)
+}
+
+func rangeOf(offset, length int64) string {
+	return "bytes=" + strconv.FormatInt(offset, 10) + "-" + strconv.FormatInt(offset+length-1, 10)
 }
 
 // accept returns a response if it has the bytes of the piece, and closes it otherwise.
@@ -90,6 +95,19 @@ type Reader struct {
 	pieces []piece    // the remaining pieces; the first is being read
 	now    source
 	ahead  readAhead
+
+	began time.Time // when the first bytes were there
+	moved int64
+}
+
+// firstAppetite is how much is computed for a client whose speed is not known.
+const firstAppetite = 256 << 10
+
+// appetite returns how much the client will take before a computed window may lose its memory. The buffers of the sockets make any client
+// look quick at first, so no window is much longer than all that the client has taken.
+func (r *Reader) appetite() int64 {
+	share := min(float64(holdTime)/float64(max(time.Since(r.began), 1)), 2)
+	return max(int64(float64(r.moved)*share), 1)
 }
 
 // source yields the bytes of a piece: a *client.Download, a computed fragment, or zeros.
@@ -116,6 +134,7 @@ func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, len
 		r.Close()
 		return nil, err
 	}
+	r.began = time.Now()
 	return r, nil
 }
 
@@ -182,6 +201,7 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 		var n int64
 		var err error
 		if r.now == nil {
+			p.appetite = r.appetite()
 			if r.now, err = r.owner.openPiece(r.ctx, *p); errors.Is(err, client.ErrLate) {
 				return 0, err // it has waited as long as a request may
 			}
@@ -189,6 +209,7 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			n, err = take(r.now, p.length)
 			p.offset += n
 			p.length -= n
+			r.moved += n
 			if n > 0 {
 				p.interruptions = 0
 			} else if err != nil {

@@ -1,7 +1,9 @@
 package chunks
 
 import (
+	"bytes"
 	"fmt"
+	"io"
 	"net"
 	"strings"
 	"sync"
@@ -9,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/filer/internal/buffers"
+	"weed/internal/erasure/stripe"
 )
 
 // zeros is the source of a gap's bytes. Its reader knows how many there are.
@@ -57,17 +60,24 @@ func (recorded) Close() error { return nil }
 
 var errEvicted = fmt.Errorf("%w: a computed fragment has given up its memory", buffers.ErrBusy)
 
-// computed yields a fragment from memory. A slow client loses that memory to a read that waits, and has the fragment computed again.
+// computed yields a window of a fragment from memory, and io.EOF with its last bytes. A slow client loses that memory to a read that waits.
+// Its next windows are single blocks, which it keeps.
 type computed struct {
 	pool    *buffers.Pool
 	relayed []byte // Relay must not hold mu while it waits for the client
 
-	mu        sync.Mutex
-	buf, rest []byte // nil when the memory is given back
-	timer     *time.Timer
+	mu    sync.Mutex
+	buf   []byte // of the pool; nil when it is given back
+	rest  []byte
+	timer *time.Timer
 }
 
 func newComputed(pool *buffers.Pool, buf, data []byte) *computed {
+	if len(data) <= stripe.BlockBytes {
+		defer pool.Put(buf)
+		own := bytes.Clone(data)
+		return &computed{rest: own, relayed: own} // Read may move the bytes within their buffer
+	}
 	c := &computed{pool: pool, buf: buf, rest: data}
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -83,15 +93,18 @@ func newComputed(pool *buffers.Pool, buf, data []byte) *computed {
 	return c
 }
 
-// Read implements io.Reader. Its caller knows how many bytes there are.
+// Read implements io.Reader.
 func (c *computed) Read(b []byte) (int, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.buf == nil {
+	if len(c.rest) == 0 {
 		return 0, errEvicted
 	}
 	n := copy(b, c.rest)
-	c.rest = c.rest[n:]
+	if c.rest = c.rest[n:]; len(c.rest) == 0 {
+		c.releaseLocked()
+		return n, io.EOF
+	}
 	return n, nil
 }
 
@@ -101,12 +114,12 @@ func (c *computed) Relay(to *net.TCPConn, n int64) (int64, error) {
 		c.relayed = make([]byte, 2*narrowBytes)
 	}
 	read, err := c.Read(c.relayed[:min(n, int64(len(c.relayed)))])
-	if err != nil {
+	if read == 0 {
 		return 0, err
 	}
-	sent, err := to.Write(c.relayed[:read])
-	if err != nil {
-		err = &client.ReceiverError{Err: err}
+	sent, failure := to.Write(c.relayed[:read])
+	if failure != nil {
+		err = &client.ReceiverError{Err: failure}
 	}
 	return int64(sent), err
 }

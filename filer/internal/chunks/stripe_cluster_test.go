@@ -50,6 +50,9 @@ type setCluster struct {
 	stopped sync.Map     // by address: a channel that is closed when the server resumes
 	held    atomic.Int32 // requests for fragments that such servers have got
 
+	sent     atomic.Int64 // bytes of fragments
+	noBlocks atomic.Bool  // the fragments are as 0.7.0 writes them
+
 	mu        sync.Mutex
 	key       blob.Key
 	faults    map[int]fault // by position
@@ -200,8 +203,21 @@ func (c *setCluster) column(w http.ResponseWriter, r *http.Request) {
 		if w.Header().Set(stripe.Pair, old.Pairs.Get("Seaweed-"+stripe.Pair)); f == breaking {
 			w = headersOnly{w}
 		}
-		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(old.Data))
+		if !c.noBlocks.Load() {
+			w.Header().Set(stripe.BlocksPair, old.Pairs.Get("Seaweed-"+stripe.BlocksPair))
+		}
+		http.ServeContent(countedResponse{w, &c.sent}, r, "", time.Time{}, bytes.NewReader(old.Data))
 	}
+}
+
+type countedResponse struct {
+	http.ResponseWriter
+	bytes *atomic.Int64
+}
+
+func (w countedResponse) Write(b []byte) (int, error) {
+	w.bytes.Add(int64(len(b)))
+	return w.ResponseWriter.Write(b)
 }
 
 type headersOnly struct{ http.ResponseWriter }

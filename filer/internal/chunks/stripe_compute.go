@@ -22,28 +22,44 @@ const (
 	computeClassBytes = 512 << 10
 )
 
-// compute returns a piece of a fragment that its column has failed to give. Only that fragment is kept in memory. The read gets the rest of
-// the stripe from the page caches of its servers. Errors: stripe.ErrTooFew, client.ErrLate, and client.ErrNotFound for a stripe that is gone.
+// errNoBlocks says that only the checksums of whole fragments can decide.
+var errNoBlocks = errors.New("the checksums of the blocks are missing, or do not match")
+
+// compute returns the beginning of a piece of a fragment that its column has failed to give. Only that window is kept in memory. The read gets
+// the rest of the stripe from the page caches of its servers. Errors: stripe.ErrTooFew, client.ErrLate, and client.ErrNotFound for a stripe that is gone.
 func (s *Store) compute(ctx context.Context, p piece, set *wire.SetLocation, failure error, end time.Time) (source, error) {
-	l, position := p.chunk.Stripe(), int(p.chunk.Fragment.Position)
-	buf, err := s.computing.Get(ctx, (l.StreamBytes()/computeClassBytes+1)*computeClassBytes)
+	l := p.chunk.Stripe()
+	from := siblings{owner: s, set: set, layout: l, fid: p.chunk.FID, end: end, failures: make([]error, l.Shards()),
+		window: l.Around(int(p.offset), int(min(p.length, cmp.Or(p.appetite, firstAppetite))))}
+	from.failures[p.chunk.Fragment.Position] = failure
+	opened, err := from.computeWindow(ctx, p)
+	if errors.Is(err, errNoBlocks) {
+		whole := from // late requests of the first attempt still read its window
+		whole.window = l.Whole()
+		return whole.computeWindow(ctx, p)
+	}
+	return opened, err
+}
+
+func (b *siblings) computeWindow(ctx context.Context, p piece) (source, error) {
+	pool := b.owner.computing
+	buf, err := pool.Get(ctx, (b.layout.StreamBytes(b.window)/computeClassBytes+1)*computeClassBytes)
 	if err != nil {
 		return nil, err
 	}
-	from := &siblings{owner: s, set: set, layout: l, fid: p.chunk.FID, end: end, failures: make([]error, l.Shards())}
-	from.failures[position] = failure
 	for {
-		data, err := from.compute(ctx, position, buf)
+		data, err := b.compute(ctx, int(p.chunk.Fragment.Position), buf)
 		if bad, ok := errors.AsType[*stripe.SiblingError](err); ok && ctx.Err() == nil {
-			from.failures[bad.Position] = bad.Err
+			b.failures[bad.Position] = bad.Err
 			continue
 		}
 		if err != nil {
-			s.computing.Put(buf)
+			pool.Put(buf)
 			return nil, cmp.Or(ctx.Err(), err)
 		}
-		from.report()
-		return newComputed(s.computing, buf, data[p.offset:p.offset+p.length]), nil
+		b.report()
+		data = data[p.offset-int64(b.window.From):]
+		return newComputed(pool, buf, data[:min(p.length, int64(len(data)))]), nil
 	}
 }
 
@@ -52,6 +68,7 @@ type siblings struct {
 	owner    *Store
 	set      *wire.SetLocation
 	layout   stripe.Layout
+	window   stripe.Window
 	fid      blob.FileID // of the fragment to compute
 	failures []error     // by position
 	end      time.Time   // of the wait for late columns
@@ -60,7 +77,7 @@ type siblings struct {
 type siblingResponse struct {
 	position int
 	body     *client.Download
-	header   string
+	texts    stripe.Texts
 	err      error
 }
 
@@ -78,7 +95,7 @@ func (b *siblings) compute(ctx context.Context, position int, buf []byte) ([]byt
 	for _, r := range open {
 		defer r.body.Close() //nolint:errcheck // it returns nil
 		readers[r.position] = r.body
-		if h, err := stripe.ParseHeader(r.header, b.fid.Key); err == nil && h.Layout == b.layout {
+		if h, err := r.texts.Parse(b.fid.Key); err == nil && h.Layout == b.layout && (header == nil || h.Verifies(b.window)) {
 			header = &h
 		}
 	}
@@ -87,8 +104,13 @@ func (b *siblings) compute(ctx context.Context, position int, buf []byte) ([]byt
 		return nil, b.verdict()
 	case header == nil:
 		return nil, fmt.Errorf("%w: no sibling of %s has the header of its stripe", ErrMismatch, b.fid)
+	case !header.Verifies(b.window):
+		return nil, errNoBlocks
 	}
-	data, err := header.Stream(readers, position, buf)
+	data, err := header.Stream(readers, position, b.window, buf)
+	if errors.Is(err, erasure.ErrDamaged) && b.window != b.layout.Whole() {
+		return nil, errNoBlocks
+	}
 	if _, ofSibling := errors.AsType[*stripe.SiblingError](err); err != nil && !ofSibling {
 		err = fmt.Errorf("%w: %w", ErrMismatch, err)
 	}
@@ -97,7 +119,7 @@ func (b *siblings) compute(ctx context.Context, position int, buf []byte) ([]byt
 
 // open returns the responses of k siblings, or of all that respond. It asks a further sibling for each that fails, and all when one is late.
 //
-// When the prompt siblings are too few, it waits for all late columns at once, because any of them may hang for good. The fragment's own
+// When the prompt siblings are too few, it waits for all late columns at once, because any of them may hang permanently. The fragment's own
 // column may be among them, and its response ends the wait.
 func (b *siblings) open(ctx context.Context) (open []siblingResponse) {
 	untried, responses, inFlight := b.candidates(), make(chan siblingResponse), 0
@@ -170,7 +192,10 @@ func (b *siblings) candidates() []int {
 
 func (b *siblings) request(ctx context.Context, position int, opts client.FragmentOptions, responses chan<- siblingResponse) {
 	r := siblingResponse{position: position}
-	r.body, r.header, r.err = b.owner.askColumn(ctx, b.set, b.at(position), opts)
+	if w := b.window; w != b.layout.Whole() {
+		opts.Range = rangeOf(int64(w.From), int64(b.layout.StoredBytes(position, w)))
+	}
+	r.body, r.texts, r.err = b.owner.askColumn(ctx, b.set, b.at(position), opts)
 	select {
 	case responses <- r:
 	case <-ctx.Done():

@@ -99,11 +99,12 @@ func (s *Store) openInColumn(ctx context.Context, p piece, set *wire.SetLocation
 }
 
 // askColumn is client.Columns.Open, and notes whether the server was late.
-func (s *Store) askColumn(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts client.FragmentOptions) (*client.Download, string, error) {
+func (s *Store) askColumn(ctx context.Context, set *wire.SetLocation, fid blob.FileID, opts client.FragmentOptions) (*client.Download, stripe.Texts, error) {
 	began := time.Now()
-	d, header, err := s.cfg.Client.Columns().Open(ctx, set, fid, opts)
+	opts.ByBlocks = true
+	d, texts, err := s.cfg.Client.Columns().OpenWithPairs(ctx, set, fid, opts)
 	if late := errors.Is(err, client.ErrLate) || time.Since(began) >= s.late.after; late || err == nil {
 		s.late.note(set.Columns[uint32(fid.Volume)-set.First].URL, late)
 	}
-	return d, header, err
+	return d, texts, err
 }

@@ -60,6 +60,12 @@ func Allocate(f File, offset, length int64) {
 	}
 }
 
+// Spins reports whether a file is known to be on a spinning disk.
+func Spins(f File) bool {
+	s, ok := f.(interface{ Spins() bool })
+	return ok && s.Spins()
+}
+
 // Cached reports whether all of a range is known to be in memory.
 func Cached(f File, offset, length int64) bool {
 	c, ok := f.(interface {

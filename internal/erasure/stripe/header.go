@@ -21,6 +21,8 @@ var ErrHeader = errors.New("malformed header of a stripe")
 type Header struct {
 	Layout
 	Sums [erasure.MaxShards]uint32 // the CRC32-C of each fragment as it is stored, by position
+	// blocks has the running checksums at the end of each block but the last, as in BlocksPair. It is empty if they are not known.
+	blocks string
 }
 
 // The text of a header is these bytes in base64 for URLs, without padding. Numbers are big-endian.

@@ -23,18 +23,21 @@ func (e *SiblingError) Error() string { return fmt.Sprintf("fragment %d: %v", e.
 func (e *SiblingError) Unwrap() error { return e.Err }
 
 // StreamBytes returns the length of the buffer for Stream.
-func (l Layout) StreamBytes() int { return l.PieceBytes() + l.Shards()*streamStepBytes }
+func (l Layout) StreamBytes(w Window) int { return w.To - w.From + l.Shards()*streamStepBytes }
 
-// Stream computes a piece of data from readers of k whole siblings, which it does not keep in memory. The other readers are nil.
-// The result is a part of buf. Errors: *SiblingError, erasure.ErrDamaged.
-func (h *Header) Stream(siblings []io.Reader, position int, buf []byte) ([]byte, error) {
+// Stream computes a window of a piece of data from readers of that window in k siblings, which it does not keep in memory. The other readers
+// are nil. The header must verify the window. The result is a part of buf. Errors: *SiblingError, erasure.ErrDamaged.
+func (h *Header) Stream(siblings []io.Reader, position int, w Window, buf []byte) ([]byte, error) {
 	codec, err := h.Codec()
 	if err != nil {
 		return nil, err
 	}
-	piece, steps := buf[:h.PieceBytes()], buf[h.PieceBytes():]
+	piece, steps := buf[:w.To-w.From], buf[w.To-w.From:]
 	rows, wanted, sums := make([][]byte, len(siblings)), make([]bool, len(siblings)), make([]uint32, len(siblings))
 	wanted[position] = true
+	for i := range sums {
+		sums[i] = h.SumBefore(i, w.From)
+	}
 	for from := 0; from < len(piece); from += streamStepBytes {
 		n := min(streamStepBytes, len(piece)-from)
 		for i, r := range siblings {
@@ -42,7 +45,7 @@ func (h *Header) Stream(siblings []io.Reader, position int, buf []byte) ([]byte,
 				continue
 			}
 			rows[i] = steps[i*streamStepBytes:][:n]
-			stored := min(max(h.FragmentBytes(i)-from, 0), n)
+			stored := min(max(h.StoredBytes(i, w)-from, 0), n)
 			if _, err := io.ReadFull(r, rows[i][:stored]); err != nil {
 				return nil, &SiblingError{i, err}
 			}
@@ -55,11 +58,12 @@ func (h *Header) Stream(siblings []io.Reader, position int, buf []byte) ([]byte,
 		}
 	}
 	for i, r := range siblings {
-		if r != nil && sums[i] != h.Sums[i] {
+		if r != nil && sums[i] != h.SumBefore(i, w.To) {
 			return nil, &SiblingError{i, erasure.ErrDamaged}
 		}
 	}
-	if piece = piece[:h.FragmentBytes(position)]; !h.Intact(position, piece) {
+	piece = piece[:h.StoredBytes(position, w)]
+	if crc32.Update(sums[position], castagnoli, piece) != h.SumBefore(position, w.To) {
 		return nil, fmt.Errorf("the computed fragment of volume %d is %w", h.Volume(position), erasure.ErrDamaged)
 	}
 	return piece, nil

@@ -5,6 +5,7 @@
 package stripe
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -81,8 +82,8 @@ func (l Layout) Encode(fragments [][]byte) (Header, error) {
 		rows[i] = l.padded(f)
 	}
 	// The checksums follow the parity in steps, while the bytes are in the processor's cache.
-	const stepBytes = 32 << 10
-	h, step := Header{Layout: l}, make([][]byte, len(rows))
+	const stepBytes = BlockBytes / 2
+	h, step, blocks := Header{Layout: l}, make([][]byte, len(rows)), make([]byte, 0, l.blocksBytes())
 	for from := 0; from < l.PieceBytes(); from += stepBytes {
 		to := min(from+stepBytes, l.PieceBytes())
 		for i := range rows {
@@ -93,8 +94,12 @@ func (l Layout) Encode(fragments [][]byte) (Header, error) {
 		}
 		for i, f := range fragments {
 			h.Sums[i] = crc32.Update(h.Sums[i], castagnoli, f[min(from, len(f)):min(to, len(f))])
+			if to%BlockBytes == 0 && to <= l.lastBlock() {
+				blocks = binary.BigEndian.AppendUint32(blocks, h.Sums[i])
+			}
 		}
 	}
+	h.blocks = string(blocks)
 	return h, nil
 }
 

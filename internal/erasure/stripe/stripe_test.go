@@ -46,7 +46,7 @@ func TestAnyKFragmentsGiveTheOthers(t *testing.T) {
 			t.Fatalf("%+v: fragment %d from %v: %v", l, wanted, order[:k], err)
 		}
 		if wanted < k {
-			if got, err := h.Stream(readers, wanted, bytes.Repeat([]byte{7}, l.StreamBytes())); err != nil || !bytes.Equal(got, fragments[wanted]) {
+			if got, err := h.Stream(readers, wanted, l.Whole(), bytes.Repeat([]byte{7}, l.StreamBytes(l.Whole()))); err != nil || !bytes.Equal(got, fragments[wanted]) {
 				t.Fatalf("%+v: fragment %d from streams of %v: %v", l, wanted, order[:k], err)
 			}
 		}
@@ -61,7 +61,7 @@ func TestWrongBytesAreNeverComputed(t *testing.T) {
 	other := h // as if the parity had been computed from other data
 	other.Sums[0]++
 	_, readers := only(fragments, []int{1, 2})
-	if got, err := other.Stream(readers, 0, make([]byte, h.StreamBytes())); !errors.Is(err, erasure.ErrDamaged) || got != nil {
+	if got, err := other.Stream(readers, 0, h.Whole(), make([]byte, h.StreamBytes(h.Whole()))); !errors.Is(err, erasure.ErrDamaged) || got != nil {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}
 	fragments[2][5]++
@@ -69,7 +69,7 @@ func TestWrongBytesAreNeverComputed(t *testing.T) {
 	if err := h.Compute(copies, 0); !errors.Is(err, erasure.ErrDamaged) || len(copies[0]) > 0 {
 		t.Errorf("%d bytes, %v", len(copies[0]), err)
 	}
-	_, err := h.Stream(readers, 0, make([]byte, h.StreamBytes()))
+	_, err := h.Stream(readers, 0, h.Whole(), make([]byte, h.StreamBytes(h.Whole())))
 	if bad, ok := errors.AsType[*stripe.SiblingError](err); !ok || bad.Position != 2 {
 		t.Errorf("the wrong sibling is not named: %v", err)
 	}

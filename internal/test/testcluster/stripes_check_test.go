@@ -40,12 +40,17 @@ type checkedStore struct {
 	filer   *testcluster.Server
 }
 
-func startCheckedStore(t *testing.T) *checkedStore {
+func startCheckedStore(t *testing.T) *checkedStore { return startCheckedStoreWith(t, nil) }
+
+// startCheckedStoreWith runs another program as the master and as the volume servers.
+func startCheckedStoreWith(t *testing.T, program []string) *checkedStore {
 	s, c := &checkedStore{stripedStore: newStripedStore(t, 1, 0)}, testcluster.New(t)
 	secret := "-secretFile=" + s.secret
-	c.StartMasterAt(s.m.at, secret, "-defaultReplication=001", "-erasure=2+1", "-repairDelay=1s")
+	at := s.m.at
+	at.Wrap = program
+	c.StartMasterAt(at, secret, "-defaultReplication=001", "-erasure=2+1", "-repairDelay=1s")
 	for range 4 {
-		s.servers = append(s.servers, c.StartVolume(secret, "-max=40"))
+		s.servers = append(s.servers, c.StartVolumeAt(testcluster.Place{Addr: testcluster.FreeAddr(t), Wrap: program}, secret, "-max=40"))
 	}
 	flags, dir := []string{secret, "-s3", "-s3.port=" + portIn(s.m.s3), "-s3.config=" + s.identities}, t.TempDir()
 	s.filer = c.StartFilerAt(testcluster.Place{Addr: s.m.filerAt}, append(flags, "-dir="+dir)...)

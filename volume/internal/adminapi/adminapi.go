@@ -112,6 +112,7 @@ func Pages(cfg Config) map[string]Page {
 		wire.PathColumn:         {httpx.AccessSecret, s.postColumn, post},
 		wire.PathColumnKeys:     {httpx.AccessSecret, s.getColumnKeys, get},
 		wire.PathColumnFragment: {httpx.AccessSecret, s.getFragment, get},
+		wire.PathColumnDelete:   {httpx.AccessSecret, s.postColumnDelete, post},
 		wire.PathColumnSuspect:  {httpx.AccessSecret, s.postSuspect, post},
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -99,4 +100,18 @@ func (s *handler) postSuspect(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	httpx.JSON(ctx, fasthttp.StatusOK, struct{}{})
+}
+
+// postColumnDelete serves wire.PathColumnDelete.
+func (s *handler) postColumnDelete(ctx *fasthttp.RequestCtx) {
+	var sizes map[string]int64
+	name, err := queriedColumn(ctx.QueryArgs(), map[string]*uint64{})
+	if err == nil {
+		sizes, err = s.cfg.Columns.Delete(name, strings.Split(string(ctx.QueryArgs().Peek("fids")), ";"))
+	}
+	if err != nil {
+		s.fail(ctx, err)
+		return
+	}
+	httpx.JSON(ctx, fasthttp.StatusOK, sizes)
 }

@@ -26,12 +26,13 @@ type reader struct {
 	text   []byte
 	lent   bytes.Reader // what a client in this process reads
 	held   *heldData    // see findCoded
+	blocks []byte       // see rangeByBlocks
 }
 
 var readers = sync.Pool{New: func() any { return new(reader) }}
 
 func (r *reader) release() {
-	r.needle = storage.Needle{}
+	r.needle, r.blocks = storage.Needle{}, nil
 	r.lent.Reset(nil)
 	r.dropHeld()
 	if cap(r.buf) > 2*CopyLimitBytes { // the blob was replaced by a large one in the middle
@@ -62,6 +63,9 @@ func (s *Handler) get(ctx *fasthttp.RequestCtx, path []byte) {
 	defer r.release()
 	copied := v.Member() // not by its id: a copy that a move has just deleted would pass for the only copy
 	whole := len(ctx.URI().QueryString())+len(ctx.Request.Header.PeekCanonical(headerRange)) == 0
+	if !whole {
+		r.blocks = rangeByBlocks(ctx)
+	}
 	c, ok, err := s.lookUp(r, copied, v, &p, whole)
 	if ok && err != nil {
 		if s.healer.HealAfter(v, &p, err) {
@@ -115,7 +119,7 @@ func (r *reader) find(v *replica.Volume, p *blob.Path) (c content, err error) {
 		r.needle, r.buf, err = v.Get(p.Key, p.Cookie, r.buf)
 		return content{needle: &r.needle, size: int64(len(r.needle.Data))}, err
 	}
-	b, err := v.Open(p.Key, p.Cookie)
+	b, err := r.open(v, p.FileID)
 	if err != nil {
 		return c, err
 	}

@@ -299,6 +299,7 @@ func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
 		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount), BadSectors: s.badSectors(),
 		Drives: entry.Drives, WithheldBytes: d.Usage.WithheldBytes}
+	s.watch.NoteSpins(out.Spins)
 	if files := s.fs.Load(); d.Usage.TotalBytes > 0 {
 		out.FileSystem = files.Mount.Device
 		out.Unfreed.Bytes, out.Unfreed.Lasts = files.Unfreed(d.Path, d.Usage, d.SpareBytes)
