@@ -70,6 +70,11 @@ func (l *Log) admitAgainstDisk(c *Change) error {
 		return ErrCookie
 	case !c.Delete:
 		return nil
+	case l.v.ColumnState() != nil:
+		// A fragment neither expires nor is compressed, so the end of its record is not worth a second seek.
+		c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, record.UnknownChecksum)
+		c.Size, err = record.ReadDataSize(l.v.dat(), offset, h)
+		return err
 	}
 	old, err := record.ReadLayout(l.v.dat(), l.v.superblock.Version, offset, h)
 	if err != nil {

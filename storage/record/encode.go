@@ -42,6 +42,9 @@ func (r *Encoded) EncodePut(version Version, n *Needle) error {
 	return nil
 }
 
+// UnknownChecksum is for a tombstone whose needle was not read. With 0, the tombstone would look like an empty blob of SeaweedFS.
+const UnknownChecksum = 1
+
 // EncodeDelete lays out a tombstone. checksum is that of the needle that it deletes, so that the log says
 // which content went away.
 func (r *Encoded) EncodeDelete(version Version, n *Needle, checksum uint32) {
@@ -56,7 +59,7 @@ func (r *Encoded) EncodeDelete(version Version, n *Needle, checksum uint32) {
 func AppendBare(dst []byte, version Version, key blob.Key, cookie blob.Cookie, appendAtNs uint64, deleted bool) []byte {
 	var r Encoded
 	if n := (&Needle{Key: key, Cookie: cookie}); deleted {
-		r.EncodeDelete(version, n, 1) // with a checksum of 0 it would look like an empty blob of SeaweedFS
+		r.EncodeDelete(version, n, UnknownChecksum)
 	} else {
 		_ = r.EncodePut(version, n) // nothing in it can be too long
 	}

@@ -30,13 +30,9 @@ func ReadLayout(f vfs.File, version Version, offset int64, h Header) (Layout, er
 	l.DataLength = int64(h.Size)
 	attributes := int64(0)
 	if version != Version1 && h.Size > 0 {
-		var b [4]byte
-		if err := ReadFull(f, b[:], l.DataOffset); err != nil {
-			return l, err
-		}
-		dataSize, err := SplitBody(b[:], int64(h.Size))
+		dataSize, err := ReadDataSize(f, offset, h)
 		if err != nil {
-			return l, &CorruptError{f.Name(), offset, err.Error()}
+			return l, err
 		}
 		l.DataOffset += 4
 		l.DataLength, attributes = dataSize, int64(h.Size)-4-dataSize
@@ -58,6 +54,19 @@ func ReadLayout(f vfs.File, version Version, offset int64, h Header) (Layout, er
 		l.AppendAtNs = binary.BigEndian.Uint64(rest[attributes+ChecksumSize:])
 	}
 	return l, nil
+}
+
+// ReadDataSize returns the length of the data of a record that has a body, in version 2 or 3.
+func ReadDataSize(f vfs.File, offset int64, h Header) (int64, error) {
+	var b [4]byte
+	if err := ReadFull(f, b[:], offset+HeaderSize); err != nil {
+		return 0, err
+	}
+	size, err := SplitBody(b[:], int64(h.Size))
+	if err != nil {
+		return 0, &CorruptError{f.Name(), offset, err.Error()}
+	}
+	return size, nil
 }
 
 // ContentSize is the length of the blob as its owner knows it: of compressed data, what the last four

@@ -101,7 +101,7 @@ func (s *Handler) deleteFragment(ctx *fasthttp.RequestCtx, path []byte) {
 	p, v, err := s.findColumn(ctx, path, stripe.Delete)
 	var size int64
 	if err == nil {
-		_, _ = v.Stat(p.Key, p.Cookie) // the writer then finds the record in memory, so puts don't wait for these seeks
+		_, _, _ = v.CookieOf(p.Key) // the writer then finds the record in memory, so puts don't wait for these seeks
 		err = s.doHealed(v, &p, func() (err error) {
 			size, err = v.DeleteFragment(p.Key, p.Cookie)
 			return err

@@ -30,7 +30,7 @@ func (w *Worker) Delete(name Name, texts []string) (map[string]int64, error) {
 	reads.SetLimit(readsAtOnce)
 	for _, fid := range fids {
 		reads.Go(func() error {
-			_, err := v.Stat(fid.Key, fid.Cookie)
+			_, _, err := v.CookieOf(fid.Key)
 			return err
 		})
 	}
