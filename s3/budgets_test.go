@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"io"
 	"context"
 	"fmt"
 	"net"
@@ -56,4 +57,20 @@ func TestBrokenHTTPChunkIsTheClientsFault(t *testing.T) {
 		}
 	}
 	g.as(rootKey, "GET", "/open/k", "").want(404, "")
+}
+
+func TestUnreadListingGivesWay(t *testing.T) {
+	g := start(t, Config{})
+	for i := range 1000 { // escaped, these keys are more than the buffers of a socket take
+		g.as(rootKey, "PUT", fmt.Sprint("/bkt/", i, strings.Repeat("%26", 1000)), "").want(200, "")
+	}
+	g.server.pages.TryAcquire(pagesAtOnce - 1)
+	unread := g.open(g.sign(rootKey, "GET", "/bkt", ""), "")
+	defer unread.Body.Close()
+	for _, query := range []string{"?max-keys=1", "?versions&max-keys=100", "?uploads"} {
+		g.as(rootKey, "GET", "/bkt"+query, "").want(200, "")
+	}
+	if n, err := io.Copy(io.Discard, unread.Body); err == nil {
+		t.Errorf("the client has kept its page of %d bytes", n)
+	}
 }

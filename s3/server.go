@@ -15,6 +15,7 @@ import (
 	"weed/filer/objects"
 	"weed/internal/bucket/acl"
 	"weed/internal/bucket/lifecycle"
+	"weed/internal/http/budget"
 	"weed/internal/http/httpx"
 	"weed/internal/security/auth"
 	"weed/s3/access"
@@ -44,6 +45,7 @@ type Server struct {
 	accounts *iam.Service
 	admin    *mcadmin.Service
 	ring     *keyring.Ring // may be nil
+	pages    *budget.Responses // see pagesAtOnce
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler
 	console  fasthttp.RequestHandler // may be nil

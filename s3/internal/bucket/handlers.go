@@ -38,9 +38,9 @@ func (h *Handlers) Operations() call.Operations {
 		request.DeleteBucket: {Serve: h.deleteBucket},
 		"GetBucketLocation":  {Serve: getBucketLocation},
 
-		request.ListObjects:   {Serve: h.listObjects, Frequent: true},
-		request.ListObjectsV2: {Serve: h.listObjects, Frequent: true},
-		"ListObjectVersions":  {Serve: h.listVersions},
+		request.ListObjects:   {Serve: h.listObjects, Frequent: true, Lists: true},
+		request.ListObjectsV2: {Serve: h.listObjects, Frequent: true, Lists: true},
+		"ListObjectVersions":  {Serve: h.listVersions, Lists: true},
 
 		"PreviewRewind": {Serve: h.rewind},
 		"RewindBucket":  {Serve: h.rewind, Event: events.Copy},

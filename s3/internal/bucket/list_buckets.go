@@ -1,11 +1,8 @@
 package bucket
 
 import (
-	"bytes"
 	"context"
-	"io"
 	"strconv"
-	"sync"
 	"time"
 
 	"weed/internal/http/budget"
@@ -46,20 +43,12 @@ func (h *Handlers) listBuckets(c *call.Request) error {
 		}
 	}
 	list := &bucketList{all: h.listed}
+	defer func() { c.Reply.ReleaseWhenSent(h.listed, list.reserved) }()
 	answer, err := h.visibleBuckets(c, limit, list.reserve)
 	if err != nil {
-		list.release()
 		return err
 	}
-	document := answer.AppendXML(nil)
-	if list.reserved == 0 {
-		return c.Reply.XML(document)
-	}
-	list.Reader = bytes.NewReader(document)
-	list.end = sync.OnceFunc(h.listed.Watch(c.Reply.CutIfSlow(), list.release))
-	c.Reply.Set("Content-Type", "application/xml")
-	c.Reply.Stream(list, int64(len(document)))
-	return nil
+	return c.Reply.XML(answer.AppendXML(nil))
 }
 
 // visibleBuckets returns up to limit buckets. It calls reserve for each entry that counts against maxListedAtOnce.
@@ -95,12 +84,10 @@ func (h *Handlers) visibleBuckets(c *call.Request, limit int, reserve func(conte
 	}
 }
 
-// A bucketList is the body of a long response. It counts against maxListedAtOnce until the client has read it.
+// A bucketList is the share of maxListedAtOnce that one response holds.
 type bucketList struct {
-	io.Reader
 	all      *budget.Responses // the entries of all responses
 	reserved int64
-	end      func()
 }
 
 func (l *bucketList) reserve(ctx context.Context) bool {
@@ -113,11 +100,4 @@ func (l *bucketList) reserve(ctx context.Context) bool {
 	}
 	l.reserved++
 	return true
-}
-
-func (l *bucketList) release() { l.all.Release(l.reserved) }
-
-func (l *bucketList) Close() error {
-	l.end()
-	return nil
 }

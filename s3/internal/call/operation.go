@@ -21,6 +21,7 @@ type Operation struct {
 	Unsigned    bool             // the headers carry no signature: a form has it in its body, and a preflight has none
 	Judges      bool             // Serve checks the rights itself, because they depend on more than bucket and key
 	Frequent    bool             // cached settings may admit it; Serve must use the store from one goroutine
+	Lists       bool             // the response is a page of up to 1,000 entries
 	Confirms    rights.LateFacts // Serve calls Rights.Confirm when it knows these
 	Sums        checksum.Set     // are computed of the body, whatever the client asks for
 	Event       events.Name      // of its changes, where package objects can't tell the event from the change

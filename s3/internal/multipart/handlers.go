@@ -24,9 +24,9 @@ func (h *Handlers) Operations() call.Operations {
 		"CreateMultipartUpload":         {Serve: h.createUpload},
 		request.UploadPart:              {Serve: h.uploadPart, Check: h.checkPart, Frequent: true},
 		request.UploadPartCopy:          {Serve: h.uploadPartCopy},
-		request.ListParts:               {Serve: h.listParts},
+		request.ListParts:               {Serve: h.listParts, Lists: true},
 		request.CompleteMultipartUpload: {Serve: h.completeUpload, MaxDocument: xmlbody.MaxListBytes},
 		request.AbortMultipartUpload:    {Serve: h.abortUpload},
-		"ListMultipartUploads":          {Serve: h.listUploads},
+		"ListMultipartUploads":          {Serve: h.listUploads, Lists: true},
 	}
 }

@@ -3,13 +3,16 @@
 package reply
 
 import (
+	"bytes"
 	"io"
+	"sync"
 	"time"
 	"unsafe"
 
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/objects"
+	"weed/internal/http/budget"
 	"weed/internal/http/field"
 	"weed/internal/http/httprange"
 	"weed/internal/http/httpx"
@@ -100,5 +103,27 @@ func (w *Writer) Stream(body io.ReadCloser, length int64) {
 	w.http.Response.SetBodyStream(body, int(length))
 }
 
-// CutIfSlow is httpx.CutIfSlow for this response.
-func (w *Writer) CutIfSlow() func() { return httpx.CutIfSlow(w.http) }
+// shortBytes is a document that the socket takes at once.
+const shortBytes = 32 << 10
+
+// ReleaseWhenSent gives units of a budget back when the client has the document of XML, or at once if there is no long document.
+// A slow client loses its connection if other requests wait for the budget.
+func (w *Writer) ReleaseWhenSent(all *budget.Responses, units int64) {
+	document := w.http.Response.Body()
+	if len(document) <= shortBytes || units == 0 {
+		all.Release(units)
+		return
+	}
+	end := all.Watch(httpx.CutIfSlow(w.http), func() { all.Release(units) })
+	w.Stream(heldDocument{bytes.NewReader(document), sync.OnceFunc(end)}, int64(len(document)))
+}
+
+type heldDocument struct {
+	*bytes.Reader
+	end func()
+}
+
+func (d heldDocument) Close() error {
+	d.end()
+	return nil
+}
