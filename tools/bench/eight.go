@@ -30,7 +30,7 @@ const (
 	surviveLarge, surviveMedium  = 96, 1024 // objects of 16 MiB, and of 1 MiB
 )
 
-// A survivor is a store that survives the loss of two of its eight disks.
+// A survivor is a store that survives the loss of some of its disks.
 type survivor struct {
 	*spinner
 	machine     *machineOfDisks // nil for MinIO, which writes its shards at once
@@ -38,11 +38,11 @@ type survivor struct {
 }
 
 // surviveFlags let no encoding and no vacuum begin by itself. Without the flag for stripes, the PUTs after the first encoding would get stripes.
-var surviveFlags = []string{"-survive=2", "-erasure=off", "-erasure.stripes=false", "-erasure.after=1s", "-master.garbageThreshold=1"}
+var surviveFlags = []string{"-erasure=off", "-erasure.stripes=false", "-erasure.after=1s", "-master.garbageThreshold=1"}
 
-func (b isolatedBench) eachSurvivor(flags []string, measure func(survivor) error) error {
-	m, err := b.machineOfDisks(flags...)
-	if err = errors.Join(err, os.Setenv("MINIO_STORAGE_CLASS_STANDARD", "EC:2")); err != nil {
+func (b isolatedBench) eachSurvivor(losses int, flags []string, measure func(survivor) error) error {
+	m, err := b.machineOfDisks(append(flags, fmt.Sprint("-survive=", losses))...)
+	if err = errors.Join(err, os.Setenv("MINIO_STORAGE_CLASS_STANDARD", fmt.Sprint("EC:", losses))); err != nil {
 		return err
 	}
 	stores := []survivor{{spinner: &spinner{isolatedBench: b, name: "weed", start: m.startOn}, machine: m}}
@@ -65,7 +65,7 @@ func (b isolatedBench) spinningSurvive() error {
 		return err
 	}
 	defer func() { _ = b.retry(func() error { return os.Remove(group) }) }() // an empty group does no harm
-	return b.eachSurvivor(surviveFlags, func(s survivor) error {
+	return b.eachSurvivor(2, surviveFlags, func(s survivor) error {
 		s.memoryGroup = group
 		if err := s.run(surviveDisks, s.largeWrites, s.shardReads, s.overwrites); err != nil {
 			return err

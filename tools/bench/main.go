@@ -79,6 +79,8 @@ var parts = []part{
 	asRoot("spinning-background", isolatedBench.backgroundWork),
 	asRoot("spinning-survive", isolatedBench.spinningSurvive),
 	asRoot("spinning-stripes", isolatedBench.spinningStripes),
+	asRoot("rough-days", isolatedBench.roughDays),
+	asRoot("survive-one", isolatedBench.surviveOne),
 	asRoot("steady-one", oneRetention.compare),
 	asRoot("steady-two", twoRetentions.compare),
 	asRoot("steady-random", randomOverwrites.compare),

@@ -16,7 +16,7 @@ import (
 )
 
 // pageParts are the parts whose figures are in docs/reference/performance.md.
-const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,idle,objects,stream,spinning,spinning-four,spinning-background,spinning-stripes,steady-one,steady-two,steady-random,spinning-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
+const pageParts = "put,reads,secret,erasure-reads,encryption,backup,cluster,stores,disks,idle,objects,stream,spinning,spinning-four,spinning-background,spinning-stripes,rough-days,survive-one,steady-one,steady-two,steady-random,spinning-survive,spinning-metadata,small-puts,small-space,spinning-deletion,growth,postgres-growth"
 
 // rows are the rows of the manual's tables that a run has measured. The key is the text of a row's first cell.
 type rows map[string][]string

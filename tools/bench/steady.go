@@ -41,7 +41,7 @@ var (
 func (l steadyLoad) compare(b isolatedBench) error {
 	b.diskBytes = steadyDiskBytes
 	rates := map[string]float64{}
-	err := b.eachSurvivor([]string{"-survive=2", "-volume.max=0"}, func(s survivor) error {
+	err := b.eachSurvivor(2, []string{"-volume.max=0"}, func(s survivor) error {
 		r := &steadyRun{survivor: s, load: l, body: unsignedBody(steadyObjectBytes)}
 		return s.run(surviveDisks, func() (err error) {
 			rates[s.name], err = r.measure()

@@ -39,7 +39,7 @@ func (j stripeJob) bytes() float64 { return float64(j.count * j.size) }
 // spinningStripes compares stripes of 6+2 and MinIO with two parity shards, on eight modelled disks.
 func (b isolatedBench) spinningStripes() error {
 	phases := map[string][]phase{}
-	err := b.eachSurvivor([]string{"-survive=2"}, func(s survivor) error {
+	err := b.eachSurvivor(2, nil, func(s survivor) error {
 		return s.run(surviveDisks, func() (err error) {
 			phases[s.name], err = s.stripeJobs()
 			return err
@@ -154,25 +154,30 @@ func countFragments(statusURL string) (n uint64, err error) {
 	return n, err
 }
 
-// flashStripes compares stripes and MinIO on the machine's own disk: eight directories with 6+2, and three machines with 2+1.
+// flashStripes compares stripes of 6+2 and MinIO in eight directories of the machine's own disk.
 func (b isolatedBench) flashStripes() error {
-	for _, start := range []func() ([]*fleet, error){b.threeWithStripes, b.eightWithStripes} {
-		fleets, err := start()
-		if err != nil {
-			return err
-		}
-		all, err := b.objectTurns(fleets)
-		if err != nil {
-			return err
-		}
-		mb := float64(b.objectCount()) * objectBytes / 1e6
-		for i, f := range all {
-			b.note(fleets[i].name+": PUT of 16 MiB", f.puts.rate(mb), "MB/s")
-			b.note(fleets[i].name+": GET of 16 MiB", f.gets.rate(mb), "MB/s")
-		}
-		b.ratio(fleets[0].name+": PUT against MinIO", all[0].puts.rate(mb)/all[1].puts.rate(mb), 1)
-		b.stopAll()
+	fleets, err := b.eightWithStripes()
+	if err != nil {
+		return err
 	}
+	return b.compareOnFlash(fleets, "")
+}
+
+// compareOnFlash measures large objects in weed and MinIO. row is "" if the manual has none.
+func (b isolatedBench) compareOnFlash(fleets []*fleet, row string) error {
+	all, err := b.objectTurns(fleets)
+	if err != nil {
+		return err
+	}
+	mb := float64(b.objectCount()) * objectBytes / 1e6
+	for i, f := range all {
+		b.note(fleets[i].name+": PUT of 16 MiB", f.puts.rate(mb), "MB/s")
+		b.note(fleets[i].name+": GET of 16 MiB", f.gets.rate(mb), "MB/s")
+		if row != "" {
+			b.rows.add(row, f.puts.rate(mb), f.gets.rate(mb))
+		}
+	}
+	b.ratio(fleets[0].name+": PUT against MinIO", all[0].puts.rate(mb)/all[1].puts.rate(mb), 1)
 	return nil
 }
 
