@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,8 +56,8 @@ func checkDirs(flags *pflag.FlagSet, skipped ...string) error {
 				roster.EmptyUnreadable(vfs.OS, path)
 			}
 			err := checkDir(path)
-			if err == nil && f.Name == "dir" {
-				err = checkNoMinIO(path)
+			if f.Name == "dir" { // MinIO's directory often belongs to root, and a chown would not help
+				err = cmp.Or(checkNoMinIO(path), err)
 			}
 			if f.Name == "dir" && flags.Lookup("max") != nil && errors.Is(err, unix.EROFS) && roster.Look(vfs.OS, path).Used {
 				continue // a volume server serves reads from it

@@ -59,7 +59,7 @@ func (p *diskPlan) begin(ctx context.Context, set *diskset.Set, seats int, own *
 	former, err := set.Former()
 	for _, path := range slices.Concat(p.paths, p.fast) {
 		if err == nil { // else a disk may hang
-			err = cmp.Or(checkDir(path), checkNoMinIO(path))
+			err = cmp.Or(checkNoMinIO(path), checkDir(path))
 		}
 	}
 	if err != nil {

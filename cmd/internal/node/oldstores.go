@@ -2,12 +2,11 @@ package node
 
 import (
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
 
-	"weed/internal/disk/roster"
-	"weed/internal/disk/vfs"
 	"weed/internal/ops/seaweed"
 )
 
@@ -18,8 +17,14 @@ func checkNoMinIO(dir string) error {
 	if _, err := os.Stat(filepath.Join(dir, ".minio.sys")); err != nil {
 		return nil //nolint:nilerr // it is not MinIO's
 	}
-	if found := roster.Look(vfs.OS, dir); found.Used || found.State {
-		return nil
+	// Only files prove a store. A directory may be a bucket, whatever its name.
+	for _, pattern := range []string{".weed.id", "*.dat", "cluster.secret", "master/raft.db", "filer/filer.db"} {
+		names, _ := fs.Glob(os.DirFS(dir), pattern) // the patterns are valid
+		for _, name := range names {
+			if info, err := os.Stat(filepath.Join(dir, name)); err == nil && !info.IsDir() {
+				return nil
+			}
+		}
 	}
 	return fmt.Errorf("%s holds the data of MinIO, which weed can't read in place. Start MinIO on it again, start weed on an empty directory, and copy with "+
 		"weed import -from=http://MINIO:9000. Then stop the writers, and repeat that with -finish: see docs/tasks/from-minio.md", dir)

@@ -12,6 +12,9 @@ import (
 func TestNoStoreBeginsInMinIOsDirectory(t *testing.T) {
 	dir := t.TempDir()
 	testfiles.Write(t, filepath.Join(dir, ".minio.sys/format.json"), []byte("{}"))
+	for _, bucket := range []string{"master", "filer", "logs.dat"} {
+		testfiles.Write(t, filepath.Join(dir, bucket, "raft.db/xl.meta"), nil)
+	}
 	if err := checkNoMinIO(dir); err == nil || !strings.Contains(err.Error(), "weed import") {
 		t.Errorf("without a store: %v", err)
 	}
