@@ -18,6 +18,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/internal/cluster/capacity"
+	"weed/internal/minio"
 	"weed/internal/ops/backup"
 	"weed/internal/ops/backup/target"
 	"weed/internal/ops/importer"
@@ -30,7 +31,7 @@ import (
 type importFlags struct {
 	masters                        clusterFlags
 	from, credentials, rate        string
-	buckets, keys, accept          string
+	buckets, keys, drives, accept  string
 	dryRun, finish, abandon        bool
 	skipUsers, rootKeys, skipETags bool
 	workers                        int
@@ -55,11 +56,13 @@ func newImport() *cobra.Command {
 	flags.StringVar(&f.from, "from", "", "The `URL` of the source. Use the same host and port in every run.")
 	flags.StringVar(&f.credentials, "credentials", "", "A `file` with the key for the source, as the aws CLI's file or as lines such as AWS_ACCESS_KEY_ID=KEY. "+
 		"By default the key comes from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the aws CLI's own file.")
-	flags.StringVar(&f.buckets, "bucket", "", "A comma `list` of the buckets to import. The default is all.")
+	flags.StringVar(&f.buckets, "bucket", "", "A comma `list` of the buckets to import, also if they were imported and deleted before. The default is all whose import has not finished.")
 	flags.BoolVar(&f.dryRun, "dryRun", false, "Change nothing. Report what would be copied, what can't be, and the space that it needs.")
 	flags.BoolVar(&f.finish, "finish", false, "Copy the rest, compare both sides, and let clients write. Stop the source's writers first.")
 	flags.StringVar(&f.accept, "accept", "", "Let -finish succeed in spite of the differences in this `file`, which is the report of an earlier run.")
 	flags.BoolVar(&f.abandon, "abandon", false, "Let clients write or delete the unfinished buckets as they are. The source is not asked, and no later run continues.")
+	flags.StringVar(&f.drives, "drives", "", "A comma `list` with one directory of each of MinIO's erasure sets, which is only read. "+
+		"The import finds the keys there that MinIO does not list.")
 	flags.StringVar(&f.keys, "keys", "", "Also import the keys in this `file`, which the source does not list. Each line is BUCKET/KEY.")
 	flags.StringVar(&f.rate, "rate", "", "Read at most so many `bytes` in a second, such as 50MB.")
 	flags.IntVar(&f.workers, "transfers", 16, "The `number` of keys that are copied at once.")
@@ -72,7 +75,7 @@ func newImport() *cobra.Command {
 func (f *importFlags) check(flags *pflag.FlagSet) error {
 	switch {
 	case f.abandon:
-		return refuseFlags(flags, "has no effect with -abandon: leave it out", "dryRun", "finish", "accept", "keys", "rate", "transfers", "credentials",
+		return refuseFlags(flags, "has no effect with -abandon: leave it out", "dryRun", "finish", "accept", "keys", "drives", "rate", "transfers", "credentials",
 			"skipUsers", "rootServiceAccounts", "skipETagCheck")
 	case f.dryRun && f.finish:
 		return cli.UsageErrorf("give only one of -dryRun and -finish")
@@ -118,6 +121,9 @@ func (f *importFlags) run(cmd *cobra.Command) error {
 // prepare reads the flags and their files. It makes no connection.
 func (f *importFlags) prepare() (im *importer.Import, key importer.Key, err error) {
 	im = &importer.Import{Report: &importer.Report{}, Buckets: cli.SplitList(f.buckets), Workers: f.workers, SkipETagCheck: f.skipETags}
+	for _, dir := range cli.SplitList(f.drives) {
+		im.Drives = append(im.Drives, minio.Drive(dir))
+	}
 	if f.dryRun {
 		im.Mode = importer.DryRun
 	} else if f.finish {
@@ -277,6 +283,8 @@ func describeOutcome(im *importer.Import, err error) string {
 	switch opened := plural(im.Tally.Opened.Load(), "bucket"); {
 	case err != nil:
 		return ""
+	case im.Tally.Buckets.Load() == 0 && im.Tally.Skipped.Load() > 0:
+		return fmt.Sprintf("Nothing is imported, because the import of %s has finished before.\n", plural(im.Tally.Skipped.Load(), "bucket"))
 	case im.Mode == importer.Finish && accepted > 0:
 		return fmt.Sprintf("The import has finished, with %s that you have accepted. Clients can write %s now.\n", plural(int64(accepted), "difference"), opened)
 	case im.Mode == importer.Finish:

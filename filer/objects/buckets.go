@@ -135,6 +135,9 @@ func (b *Buckets) RemoveBucket(ctx context.Context, name string) error {
 			if err := cmp.Or(judgedIn(ctx, name).meet(in), b.catalog.admit(ctx, asClient{}, in), LinkOf(b, name).keepsNothing(ctx, in)); err != nil {
 				return err
 			}
+			if err := rememberImport(ctx, b, in); err != nil {
+				return err
+			}
 		}
 		if err = b.catalog.remove(ctx, name, rec.Version); err == nil {
 			b.blobs.Collect(true)

@@ -47,6 +47,9 @@ func (i importer) describe(ctx context.Context, bucket string) (r ImportResult, 
 			err = nil
 		}
 	}
+	if err == nil {
+		r.Finished, err = i.hasFinished(ctx, bucket)
+	}
 	return r, err
 }
 
@@ -97,7 +100,7 @@ func (i importer) configure(ctx context.Context, want *Bucket) error {
 }
 
 // open gives a bucket all settings of want, and lets clients write it. Errors: ErrNotImporting.
-func (i importer) open(ctx context.Context, want *Bucket, rules events.Rules) error {
+func (i importer) open(ctx context.Context, want *Bucket, rules events.Rules, end importEnd) error {
 	open := *want
 	open.ImportedFrom, open.Importing, open.Settings = i.source, false, map[string]string{}
 	if maps.Copy(open.Settings, want.Settings); len(rules) > 0 {
@@ -112,6 +115,9 @@ func (i importer) open(ctx context.Context, want *Bucket, rules events.Rules) er
 	}
 	if err == nil { // all uploads are remains of interrupted runs
 		err = i.b.abortIdle(ctx, want.Name, i.b.now().Add(time.Hour), func(string, *OpenUpload) {})
+	}
+	if err == nil { // first, so that no client can delete the bucket before
+		err = i.noteEnd(ctx, want.Name, end)
 	}
 	if err != nil {
 		return err

@@ -31,14 +31,15 @@ type ImportOp string
 
 // The operations, with the fields that they read and set. Each of them may be repeated.
 const (
-	ImportUnfinished ImportOp = "unfinished" // sets Unfinished. It is about no bucket
-	ImportDescribe   ImportOp = "describe"   // sets Bucket and Targets
-	ImportConfigure  ImportOp = "configure"  // creates the bucket with Settings, or changes it, and sets DropsSlash. Clients can only read it
-	ImportOpen       ImportOp = "open"       // gives the bucket all Settings and Events, and lets clients write it
-	ImportList       ImportOp = "list"       // sets Versions and Next: a page from From on, of all keys or of Version.Key
-	ImportPut        ImportOp = "put"        // writes Version with its content, and sets Matches
-	ImportChange     ImportOp = "change"     // gives a stored version the place, the time, the headers, the metadata, the tags and the lock of Version
-	ImportRemove     ImportOp = "remove"     // deletes Version permanently
+	ImportUnfinished  ImportOp = "unfinished"  // sets Unfinished, and Finished for the users. It is about no bucket
+	ImportFinishUsers ImportOp = "finishUsers" // notes that the users no longer follow the source
+	ImportDescribe    ImportOp = "describe"    // sets Bucket, Targets and Finished
+	ImportConfigure   ImportOp = "configure"   // creates the bucket with Settings, or changes it, and sets DropsSlash. Clients can only read it
+	ImportOpen        ImportOp = "open"        // gives the bucket all Settings and Events, and lets clients write it
+	ImportList        ImportOp = "list"        // sets Versions and Next: a page from From on, of all keys or of Version.Key
+	ImportPut         ImportOp = "put"         // writes Version with its content, and sets Matches
+	ImportChange      ImportOp = "change"      // gives a stored version the place, the time, the headers, the metadata, the tags and the lock of Version
+	ImportRemove      ImportOp = "remove"      // deletes Version permanently
 )
 
 // ImportCall is a step of "weed import". It travels in gob. Only a holder of the cluster's secret may send one, because it sets identities.
@@ -51,6 +52,7 @@ type ImportCall struct {
 	Events    events.Rules
 	From      store.Name
 	Version   Foreign
+	Abandons  bool // opens a bucket whose import has not finished
 	MustMatch bool // refuses a content that does not have the version's ETag
 }
 
@@ -60,6 +62,7 @@ type ImportResult struct {
 	Refusal string
 
 	Unfinished []string // the read-only buckets of the source
+	Finished   bool     // an earlier import has finished, also if its bucket was deleted since
 	Bucket     *Bucket  // nil if there is none
 	Targets    []string // that event rules of the bucket may name
 	Versions   []Foreign
@@ -87,14 +90,22 @@ func (c *ImportCall) Serve(ctx context.Context, b *Buckets, content io.Reader) (
 	i := importer{b, c.Source}
 	switch c.Settings.Name = c.Bucket; c.Op {
 	case ImportUnfinished:
-		r.Unfinished, err = i.unfinished(ctx)
+		if r.Unfinished, err = i.unfinished(ctx); err == nil {
+			r.Finished, err = i.hasFinished(ctx, ofUsers)
+		}
+	case ImportFinishUsers:
+		err = i.noteEnd(ctx, ofUsers, importFinished)
 	case ImportDescribe:
 		r, err = i.describe(ctx, c.Bucket)
 	case ImportConfigure:
 		err = whereSlashIsKnown(&c.Settings, func() error { return i.configure(ctx, &c.Settings) })
 		r.DropsSlash = c.Settings.DropsSlash
 	case ImportOpen:
-		err = whereSlashIsKnown(&c.Settings, func() error { return i.open(ctx, &c.Settings, c.Events) })
+		end := importFinished
+		if c.Abandons {
+			end = importAbandoned
+		}
+		err = whereSlashIsKnown(&c.Settings, func() error { return i.open(ctx, &c.Settings, c.Events, end) })
 	case ImportList:
 		r.Versions, r.Next, err = i.list(ctx, c.Bucket, c.Version.Key, c.From)
 	case ImportPut:

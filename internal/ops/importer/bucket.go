@@ -31,7 +31,10 @@ func (b *bucket) call(op objects.ImportOp) *objects.ImportCall {
 	return &objects.ImportCall{Op: op, Source: b.Source.ID(), Bucket: b.name}
 }
 
-const finishedText = "its import has finished, so it is left alone"
+const (
+	finishedText = "its import has finished, so it is left alone"
+	deletedText  = "its import has finished, and it was deleted here since. To import it again, name it with -bucket"
+)
 
 // look returns why the bucket can't be imported, or "".
 func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
@@ -43,7 +46,11 @@ func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
 	switch {
 	case err != nil:
 		return "", err
+	case !b.exists && here.Finished && len(b.Buckets) == 0:
+		return deletedText, nil
 	case !b.exists:
+	case here.Finished && !here.Bucket.Importing: // a client may have created it again
+		return finishedText, nil
 	case here.Bucket.ImportedFrom == "":
 		return "a bucket of this name exists here, and the import has not created it", nil
 	case here.Bucket.ImportedFrom != b.Source.ID():

@@ -10,10 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 
 	"weed/filer/objects"
+	"weed/internal/minio"
 	"weed/internal/task/pace"
 )
 
@@ -37,7 +37,9 @@ type Import struct {
 	Buckets []string
 	// Unlisted has the keys of each bucket that the source does not list.
 	Unlisted map[string][]string
-	Workers  int
+	// Drives are directories of a MinIO, on which the import finds such keys itself.
+	Drives  []minio.Drive
+	Workers int
 	// SkipETagCheck is for a source whose ETags are no digests of the contents.
 	SkipETagCheck bool
 	Pace          pace.Pace
@@ -54,6 +56,7 @@ type Import struct {
 
 // Tally counts what a run has done, or would do.
 type Tally struct {
+	Skipped                        atomic.Int64 // buckets whose import had finished before
 	Buckets, Opened                atomic.Int64
 	Copied, Changed, Removed, Same atomic.Int64 // versions and delete markers
 	Bytes                          atomic.Int64 // of the copied versions
@@ -71,11 +74,14 @@ func (im *Import) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if im.Source.isMinIO && im.Unlisted == nil {
-		im.Report.Note("the source", `MinIO does not list the keys below another key, such as "r/s" beside "r", even if "r" has only a delete marker. `+
-			"They come only with -keys: the manual's page \"Come from MinIO\" says how to find them")
+	if err := im.dropFinishedUsers(ctx, len(buckets) == 0 && im.Tally.Skipped.Load() > 0); err != nil {
+		return err
 	}
-	if im.Source.isMinIO {
+	if im.Source.isMinIO && len(buckets) > 0 && im.Unlisted == nil && im.Drives == nil {
+		im.Report.Note("the source", `MinIO does not list the keys below another key, such as "r/s" beside "r", even if "r" has only a delete marker. `+
+			"They come only if you name MinIO's directory with -drives")
+	}
+	if im.Source.isMinIO && len(buckets) > 0 {
 		im.Report.Note("the source", `MinIO takes the key "/a.jpg" for "a.jpg", and so do the imported buckets. Other buckets need weed bucket slash -drop, `+
 			"or a gateway with -s3.dropSlash")
 		im.Report.Note("the source", "MinIO lets web pages of every origin use a bucket, unless MINIO_API_CORS_ALLOW_ORIGIN is set. "+
@@ -104,6 +110,19 @@ func (im *Import) Run(ctx context.Context) error {
 	return nil
 }
 
+// dropFinishedUsers leaves the users alone once the cluster has taken the source's place. The operator manages them here from then on.
+func (im *Import) dropFinishedUsers(ctx context.Context, allFinished bool) error {
+	if im.Users == nil {
+		return nil
+	}
+	r, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportUnfinished, Source: im.Source.ID()})
+	if r.Finished || allFinished {
+		im.Users = nil
+		im.Report.Note("users", "the import has finished before, so they are left alone. weed user import takes over later changes")
+	}
+	return err
+}
+
 // choose returns the buckets that this run may write. It changes nothing, and fails if the operator has named a bucket that can't be imported.
 func (im *Import) choose(ctx context.Context) (chosen []*bucket, err error) {
 	names, named := slices.Compact(slices.Sorted(slices.Values(im.Buckets))), len(im.Buckets) > 0
@@ -117,25 +136,24 @@ func (im *Import) choose(ctx context.Context) (chosen []*bucket, err error) {
 			return nil, fmt.Errorf("the file of keys names the bucket %q, which is not among the buckets of this run", name)
 		}
 	}
-	var finished []string
 	for _, name := range names {
 		b := &bucket{Import: im, name: name}
 		switch refusal, err := b.look(ctx); {
 		case err != nil:
 			return nil, err
 		case refusal == "":
+			if err := b.checkDrives(); err != nil {
+				return nil, err
+			}
 			chosen = append(chosen, b)
+		case refusal == finishedText, refusal == deletedText:
+			im.Tally.Skipped.Add(1)
+			im.Report.Note(b.String(), refusal)
 		case named:
 			return nil, fmt.Errorf("%s: %s", b, refusal)
-		case refusal == finishedText:
-			finished = append(finished, name)
-			im.Report.Note(b.String(), refusal)
 		default:
 			im.Report.Differs(b.String(), refusal)
 		}
-	}
-	if len(chosen) == 0 && len(finished) > 0 {
-		return nil, fmt.Errorf("the import of %s has finished, so clients may have written there, and nothing is imported again", strings.Join(finished, ", "))
 	}
 	if !named {
 		err = im.reportMissing(ctx, names)
@@ -181,7 +199,11 @@ func (im *Import) finish(ctx context.Context, buckets []*bucket) error {
 			return fmt.Errorf("%w. Run the same command again: it leaves the buckets alone that it has opened", err)
 		}
 	}
-	return nil
+	if im.Users == nil || len(im.Buckets) > 0 { // the other buckets' clients still use the source
+		return nil
+	}
+	_, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportFinishUsers, Source: im.Source.ID()}) // the refusal of a server of 0.7.0 is no error
+	return err
 }
 
 // compareRest looks for buckets and users that are new at the source.
@@ -225,7 +247,7 @@ func Abandon(ctx context.Context, target Target, sourceID string, only []string)
 		call := objects.ImportCall{Op: objects.ImportDescribe, Source: sourceID, Bucket: name}
 		there, err := target.ask(ctx, &call)
 		if err == nil && there.Bucket != nil {
-			call.Op, call.Settings = objects.ImportOpen, *there.Bucket
+			call.Op, call.Settings, call.Abandons = objects.ImportOpen, *there.Bucket, true
 			err = target.insist(ctx, &call)
 		}
 		if err != nil {

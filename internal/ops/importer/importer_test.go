@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -198,8 +199,39 @@ func TestFinishNeedsAgreementToEachDifference(t *testing.T) {
 	if _, _, err := w.run(Finish, string(saved)); err != nil || w.bucket().Importing {
 		t.Fatal(err)
 	}
-	if _, _, err := w.run(Copy, ""); err == nil || !strings.Contains(err.Error(), "has finished") {
-		t.Errorf("a run after the end: %v", err)
+	w.want(Copy, finishedText)
+}
+
+func TestFinishedImportBringsNothingBack(t *testing.T) {
+	w := newWorld(t)
+	userRuns := 0
+	users := func(im *Import) { im.Users = func(context.Context, bool) (int, error) { userRuns++; return 0, nil } }
+	named := func(im *Import) { im.Buckets = []string{"photos"} }
+	remove := func() {
+		t.Helper()
+		if err := w.here.RemoveBucket(t.Context(), "photos"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.want(Copy, "")
+	if _, err := Abandon(t.Context(), w.target, w.source.ID(), nil); err != nil {
+		t.Fatal(err)
+	}
+	remove()
+	w.want(Finish, "", users) // the trial has left no trace
+	remove()
+	userRuns = 0
+	w.add("a", fakeVersion{content: "late"})
+	w.want(Finish, deletedText, users)
+	if _, err := w.here.Create(t.Context(), "photos", objects.Bucket{}); err != nil {
+		t.Fatal(err)
+	}
+	w.want(Finish, finishedText, users)
+	remove()
+	w.want(Copy, "users: the import has finished before", users, named)
+	w.want(Finish, "users: the import has finished before", users)
+	if w.wantSame(); userRuns > 0 || w.bucket().Importing {
+		t.Errorf("the users were imported %d more times, and the bucket is %+v", userRuns, w.bucket())
 	}
 }
 

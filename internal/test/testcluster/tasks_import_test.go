@@ -54,14 +54,16 @@ func taskFromMinIO(t *testing.T, _ string) {
 
 	r.run("changed 3 and removed 1", "client change $OLD", r.blocks[1])
 	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", r.blocks[1])
-	r.run("Copied 1 version", strings.Replace(r.blocks[4], "/mnt/drive1", old.Drive, 1), "grep -x photos/r/s keys.txt", "weed import -from=$OLD -keys=keys.txt")
+	r.run("Copied 5 versions", `old() { aws --endpoint-url=$OLD s3 "$@"; }`, "for key in r r/s r/s; do echo $key | old cp - s3://history/$key; done",
+		"old rm s3://history/r/s", strings.Replace(r.blocks[4], "/mnt/drive1", old.Drive, 1))
+	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", "weed import -from=$OLD -drives="+old.Drive+","+old.Drive)
 	r.run("no bucket was opened", "if "+r.blocks[2]+"then exit 1; fi", `grep 'differs: bucket "history": left out: its lifecycle rule' report.txt`,
 		"grep 'note: policy readwrite: allows less' report.txt", "test $(grep -c -v ^note: report.txt) = 1",
 		app, "signed 403 -X PUT -d x $NEW/photos/new")
-	r.run("The import has finished", r.blocks[3])
+	r.run("The import has finished", strings.TrimSpace(r.blocks[3])+" -drives="+old.Drive)
 
 	r.run("all answers are the same", app, "client compare $OLD $NEW photos empty mixed vault contracts history")
-	r.run("finished", "! weed import -from=$OLD", app, "signed 200 $NEW/photos/r/s", "status 200 $NEW/photos/a.txt", "status 403 $NEW/photos/film",
+	r.run("has finished before", "weed import -from=$OLD -finish", app, "signed 404 $NEW/history/r/s", "signed 200 $NEW/photos/r/s", "status 200 $NEW/photos/a.txt", "status 403 $NEW/photos/film",
 		"signed 200 -X PUT -d x $NEW/photos/new", "signed 403 -X PUT -d x $NEW/vault/over-quota",
 		"version() { aws --endpoint-url=$NEW s3api head-object --bucket contracts --key $1 --query VersionId --output text; }",
 		"signed 403 -X DELETE $NEW/contracts/signed?versionId=$(version signed)", "signed 204 -X DELETE $NEW/contracts/free?versionId=$(version free)",
