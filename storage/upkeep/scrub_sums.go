@@ -57,6 +57,11 @@ func (s *scrub) checkSum(r record.Record) (*storage.Damage, error) {
 	if row == nil || here == 0 {
 		return nil, nil
 	}
+	if row.Sum.CRC() != here && s.v.ColumnState() != nil { // Overwrite may have changed the row since its page was read
+		if now, known := s.v.RowAt(r.Offset); known && now.Sum.CRC() == here {
+			*row = now
+		}
+	}
 	s.theirs = s.theirs[:0]
 	for _, other := range s.others {
 		s.theirs = append(s.theirs, other[row.Offset])
