@@ -23,6 +23,7 @@ const tlsByte = 0x16
 type tlsConn struct {
 	*tls.Conn
 	under       *conn
+	records     recordBatch
 	certificate *x509.Certificate // of a client, if it was checked
 }
 
@@ -117,7 +118,8 @@ func (c *conn) shakeHands(cfg *tls.Config) (*tlsConn, error) {
 	if c.first != tlsByte {
 		return nil, c.turnAway(errOnlyTLS)
 	}
-	t := &tlsConn{Conn: tls.Server(c, cfg), under: c}
+	t := &tlsConn{under: c, records: recordBatch{socket: c}}
+	t.Conn = tls.Server(&t.records, cfg)
 	c.isTLS, c.phase, c.headBy = true, phaseHead, 0
 	if err := t.Handshake(); err != nil {
 		return nil, err
