@@ -371,6 +371,7 @@ func TestColumnWithADamagedStretchIsRebuiltAndNotGivenUp(t *testing.T) {
 	s.nodes[0] = n
 	n.get(s.stripes[1].path(0), wire.HeaderColumn, "1").want(500)
 	n.postJSON(wire.PathErasure, wire.ErasureOrder{ID: firstColumn, Step: wire.StepGiveUpUnknown}).says("is a column")
+	n.get(wire.PathColumnKeys + "?volumeId=10&set=77&epoch=1").says(`"unsure":true`)
 	s.close()
 	s.ends(s.step(n, wire.StepRebuild, 0, 2), "")
 	for _, st := range s.stripes {
@@ -394,6 +395,7 @@ func TestColumnListsItsKeysInPages(t *testing.T) {
 		return nil
 	})
 	s.ends(s.step(s.nodes[0], wire.StepComplete, 0, 1), "")
+	s.nodes[1].get(wire.PathColumnKeys + "?volumeId=11&set=77&epoch=1").says(`"next":32768`)
 	// Only the second page has more keys than a column can remember.
 	if state := s.volume(0).ColumnState(); len(state.Skipped) != 32<<10 || !state.Unsure {
 		t.Errorf("%d keys are skipped; unsure is %v", len(state.Skipped), state.Unsure)

@@ -71,6 +71,7 @@ var floors = []floor{
 	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/cluster/trustedtime", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/text/termtext", "internal/wire"}},
 	{packages: "internal/cluster/capacity", may: []string{"internal/cluster/problems", "internal/text/amount", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
+	{packages: "internal/erasure/columnclient", may: []string{"client", "internal/blob", "internal/disk/iosched", "internal/erasure/...", "internal/wire"}},
 	{packages: "internal/erasure/stripe/...", may: []string{"internal/blob", "internal/erasure/...", "internal/wire"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),

@@ -187,6 +187,8 @@ type ColumnKeys struct {
 	Sizes  []uint32 `json:"sizes"`
 	// Unsure says that the column may have lost keys without knowing which. Their absence proves nothing.
 	Unsure bool `json:"unsure,omitempty"`
+	// ReadOnly says that the column's disk takes no writes, so that the column can't be closed.
+	ReadOnly bool `json:"readOnly,omitempty"`
 }
 
 // Dissolving counts the sets whose data a change has to store again, because no move of their columns will do.

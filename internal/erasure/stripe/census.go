@@ -4,27 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math/bits"
 	"slices"
 
 	"weed/internal/blob"
 	"weed/internal/wire"
 )
 
-// group is a set of sources by their ordinals in a census, or of positions.
-type group uint64
-
-// maxSources is what a group can hold.
-const maxSources = 64
-
-func one(i int) group          { return 1 << i }
-func (g group) has(i int) bool { return g&one(i) != 0 }
-func (g group) first() int     { return bits.TrailingZeros64(uint64(g)) }
-
 // holders says what the sources know about one key.
 type holders struct {
 	key                    blob.Key
-	have, damaged, skipped group
+	have, damaged, skipped Mask
 	place                  uint32 // in the log of the first source that has it
 	size                   uint32 // the largest
 }
@@ -35,13 +24,16 @@ type census struct {
 	sources []wire.ColumnSource // in the order in which they are read
 	keys    map[blob.Key]*holders
 
-	heard    group // have listed all their keys, and have not failed since
-	current  group
-	own      group // have the job's position
-	open     group // are current, and still take puts
-	unsure   group
-	ordinary group // have become ordinary volumes
-	failure  error // of the sources that are not heard
+	heard    Mask // have listed all their keys, and have not failed since
+	current  Mask
+	own      Mask // have the job's position
+	open     Mask // are current, and not closed
+	unsure   Mask
+	ordinary Mask // have become ordinary volumes
+	readOnly Mask // are on disks that take no writes
+	failures [maxSources]error
+	failure  error // of all sources that are not heard
+	probing
 }
 
 // count lists the keys above after, up to until.
@@ -74,14 +66,14 @@ func (j *Job) count(after, until uint64) (*census, error) {
 	}
 	slices.SortStableFunc(c.sources, func(a, b wire.ColumnSource) int { return cmp.Compare(rank(a), rank(b)) })
 	for i, s := range c.sources {
-		if c.heard |= one(i); !s.Former {
-			c.current |= one(i)
+		if c.heard |= Only(i); !s.Former {
+			c.current |= Only(i)
 		}
 		if s.ID == uint32(j.ID) {
-			c.own |= one(i)
+			c.own |= Only(i)
 		}
 		if s.Epoch == 0 {
-			c.ordinary |= one(i)
+			c.ordinary |= Only(i)
 		}
 		if err := c.list(i, after, until); err != nil {
 			c.fail(i, err)
@@ -91,7 +83,7 @@ func (j *Job) count(after, until uint64) (*census, error) {
 }
 
 func (c *census) list(source int, after, until uint64) error {
-	for me := one(source); ; {
+	for me := Only(source); ; {
 		page, err := c.Reader.Keys(c.sources[source], after, until)
 		switch {
 		case err != nil:
@@ -102,7 +94,10 @@ func (c *census) list(source int, after, until uint64) error {
 		if page.Phase < wire.ColumnClosed {
 			c.open |= me & c.current
 		}
-		if page.Unsure {
+		if page.ReadOnly {
+			c.readOnly |= me
+		}
+		if page.Unsure || page.ReadOnly { // a file system that has given up may have dropped writes
 			c.unsure |= me
 		}
 		for i, key := range page.Keys {
@@ -132,20 +127,24 @@ func (c *census) of(key blob.Key) *holders {
 }
 
 func (c *census) fail(source int, err error) {
-	c.heard &^= one(source)
-	c.failure = errors.Join(c.failure, fmt.Errorf("volume %d on %s: %w", c.sources[source].ID, c.sources[source].Server, err))
+	c.heard &^= Only(source)
+	c.failures[source] = fmt.Errorf("volume %d on %s: %w", c.sources[source].ID, c.sources[source].Server, err)
+	c.failure = errors.Join(c.failures[:]...)
 }
 
 func (c *census) position(source int) int { return int(c.sources[source].ID - c.Column.First) }
 
-// positions counts the different positions of some sources. A column and its former self are one.
-func (c *census) positions(sources group) int {
-	var all group
-	for ; sources != 0; sources &= sources - 1 {
-		all |= one(c.position(sources.first()))
+func (c *census) positionsOf(sources Mask) (all Mask) {
+	for i := range sources.All() {
+		all |= Only(c.position(i))
 	}
-	return bits.OnesCount64(uint64(all))
+	return all
 }
+
+// positions counts the different positions of some sources. A column and its former self are one.
+func (c *census) positions(sources Mask) int { return c.positionsOf(sources).Count() }
+
+func everyKey(*holders) bool { return true }
 
 // inLogOrder returns the keys that pass a test. All columns got their fragments in nearly the same order, so one log's order suits all.
 func (c *census) inLogOrder(wanted func(*holders) bool) (all []*holders) {
@@ -155,7 +154,7 @@ func (c *census) inLogOrder(wanted func(*holders) bool) (all []*holders) {
 		}
 	}
 	slices.SortFunc(all, func(a, b *holders) int {
-		return cmp.Or(cmp.Compare(a.have.first(), b.have.first()), cmp.Compare(a.place, b.place), cmp.Compare(a.key, b.key))
+		return cmp.Or(cmp.Compare(a.have.First(), b.have.First()), cmp.Compare(a.place, b.place), cmp.Compare(a.key, b.key))
 	})
 	return all
 }
@@ -176,7 +175,7 @@ func (c *census) isDead(h *holders) bool {
 }
 
 // sure returns the sources whose lists are complete.
-func (c *census) sure() group { return c.heard & c.current &^ (c.open | c.unsure) }
+func (c *census) sure() Mask { return c.heard & c.current &^ (c.open | c.unsure) }
 
 // isRefuted reports whether more than m current columns lack a key without an excuse.
 func (c *census) isRefuted(h *holders) bool {

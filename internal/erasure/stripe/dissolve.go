@@ -10,25 +10,36 @@ import (
 
 // The jobs of a set that dissolves. Nothing computes a fragment for an ordinary volume, so that volume has to be complete from its start.
 
-// ErrIncomplete says that a volume lacks a fragment of a stripe that may be live.
-var ErrIncomplete = errors.New("a piece of a large object is missing or damaged")
-
-func (c *census) incomplete(key blob.Key) error {
-	return errors.Join(fmt.Errorf("%w (key %x): bring back the missing disks, or delete the objects that weed check names, "+
-		"and run fs.verify -fix", ErrIncomplete, uint64(key)), c.failure)
-}
-
 // Twin is Rebuild, but it skips only the keys of stripes that are dead, or that the missing columns could not complete.
 func (j *Job) Twin() error {
-	appended, filling := map[blob.Key]bool{}, *j
-	filling.Append = func(key blob.Key, f Fragment) error {
-		appended[key] = true
-		return j.Append(key, f)
-	}
-	if _, err := filling.Rebuild(); err != nil {
+	c, err := j.count(0, math.MaxUint64)
+	if err != nil {
 		return err
 	}
-	// The deletions that were half done at the first look have ended by now.
+	absent, err := c.rehearse(func(h *holders) bool { return c.mayBeLive(h) || c.keepsLocal(h) })
+	if len(absent) > 0 && err == nil {
+		lacks := map[blob.Key]bool{}
+		for _, h := range absent {
+			lacks[h.key] = true
+		}
+		err = j.checkTwin(func(key blob.Key) bool { return lacks[key] })
+	}
+	if err != nil {
+		return err
+	}
+	appended := map[blob.Key]bool{}
+	_, err = c.rebuild(func(key blob.Key, f Fragment) error {
+		appended[key] = true
+		return j.Append(key, f)
+	})
+	if err != nil {
+		return err
+	}
+	return j.checkTwin(func(key blob.Key) bool { return !appended[key] })
+}
+
+// checkTwin returns nil if a twin may lack some keys. It lists the keys again, because the deletions that were half done have ended by now.
+func (j *Job) checkTwin(lacks func(blob.Key) bool) error {
 	c, err := j.count(0, math.MaxUint64)
 	if err != nil {
 		return err
@@ -36,17 +47,20 @@ func (j *Job) Twin() error {
 	if n := c.positions(c.heard & c.current &^ c.open); n <= int(j.Column.Parity) { // they may all lack the same live stripe
 		return errors.Join(fmt.Errorf("%w: only %d closed columns respond", ErrTooFew, n), c.failure)
 	}
-	// All other columns skip a leaked fragment, so their excuses would stop the set for ever. Only a stripe that may still be whole counts.
-	silent := Identity(j.Column).Shards() - c.positions(c.heard&c.current)
-	for key, h := range c.keys {
-		// A damaged fragment also shows that the stripe may be live. It counts unless even the silent columns would leave too few intact ones.
-		intact := h.have &^ h.damaged
-		hopeless := intact&c.current == 0 && c.positions(intact)+silent < int(j.Column.Data) && c.failure == nil
-		if !appended[key] && h.have&c.current != 0 && !hopeless && c.positions(h.have)+silent >= int(j.Column.Data) && !c.isRefuted(h) {
-			return c.incomplete(key)
-		}
+	if needed := c.inLogOrder(func(h *holders) bool { return lacks(h.key) && c.mayBeLive(h) }); len(needed) > 0 {
+		return c.incomplete(needed[0].key)
 	}
 	return nil
+}
+
+// mayBeLive reports whether a twin needs a key. All other columns skip a leaked fragment, so their excuses would stop the set for ever.
+// Only a stripe that may still be whole counts.
+func (c *census) mayBeLive(h *holders) bool {
+	k, silent := int(c.Column.Data), Identity(c.Column).Shards()-c.positions(c.heard&c.current)
+	// A damaged fragment also shows that the stripe may be live. It counts unless even the silent columns would leave too few intact ones.
+	intact := h.have &^ h.damaged
+	hopeless := intact&c.current == 0 && c.positions(intact)+silent < k && c.failure == nil
+	return h.have&c.current != 0 && !hopeless && c.positions(h.have)+silent >= k && !c.isRefuted(h)
 }
 
 // Clone appends all fragments of the only source, in the order of its log. The job has no Local.
@@ -58,7 +72,7 @@ func (j *Job) Clone() error {
 	if len(c.sources) != 1 || c.own == 0 {
 		return fmt.Errorf("%w sources: a clone needs exactly one twin", blob.ErrMalformed)
 	}
-	for _, h := range c.inLogOrder(func(*holders) bool { return true }) {
+	for _, h := range c.inLogOrder(everyKey) {
 		if err := c.obtain(h, c.own, true, j.Append); err != nil {
 			return errors.Join(err, c.failure)
 		}
@@ -106,5 +120,5 @@ func (j *Job) Verify(pause func() error) error {
 // all data volumes are ordinary.
 func (c *census) isMissing(h *holders) bool {
 	have, k := h.have&c.current, int(c.Column.Data)
-	return have&local == 0 && c.positions(have) >= k && c.position(have.first()) < k
+	return have&local == 0 && c.positions(have) >= k && c.position(have.First()) < k
 }

@@ -24,7 +24,7 @@ type Fragment struct {
 type Reading struct {
 	Source   wire.ColumnSource
 	Fragment       // Data comes empty, with the capacity for the fragment
-	Err      error // ErrGone and erasure.ErrDamaged concern the key. Any other error ends the use of the source
+	Err      error // ErrGone and erasure.ErrDamaged concern the key. After any other error the source has to prove that it works
 	ordinal  int
 }
 
@@ -38,30 +38,43 @@ type Reader interface {
 	Buffer(bytes int) (buf []byte, release func(), err error)
 }
 
-// gathering is the intact fragments of one stripe that were read so far.
+// gathering is the intact fragments of one stripe that were read or computed so far.
 type gathering struct {
 	*census
 	*holders
-	inRuns bool
-	buf    []byte // has a slot for each position
-	intact [erasure.MaxShards]Fragment
+	inRuns    bool
+	buf       []byte // has a slot for each position
+	intact    Mask   // positions
+	fragments [erasure.MaxShards]Fragment
 }
 
-// obtain copies or computes the job's fragment of a key from some sources, and passes it to use. It notes in h what the reads show.
-// Errors: ErrTooFew, erasure.ErrDamaged, and those of use and Reader.Buffer.
-func (c *census) obtain(h *holders, from group, inRuns bool, use func(blob.Key, Fragment) error) error {
-	// The last piece of data is shorter than the others, by less than k bytes.
-	buf, release, err := c.Reader.Buffer(Identity(c.Column).Shards() * (int(min(h.size, MaxBytes/2)) + erasure.MaxShards))
+// slotBytes holds any fragment of the key. The last piece of data is shorter than the others, by less than k bytes.
+func (h *holders) slotBytes() int { return int(min(h.size, MaxBytes/2)) + erasure.MaxShards }
+
+// obtain is fetch for the job's own position.
+func (c *census) obtain(h *holders, from Mask, inRuns bool, use func(blob.Key, Fragment) error) error {
+	return c.fetch(h, Only(int(uint32(c.ID)-c.Column.First)), from, inRuns, func(_ int, f Fragment) error { return use(h.key, f) })
+}
+
+// fetch copies or computes the fragments of the wanted positions from some sources, and passes to use all that it gets. It notes in h what
+// the reads show. Errors: ErrTooFew, erasure.ErrDamaged, and those of use and Reader.Buffer.
+func (c *census) fetch(h *holders, wanted, from Mask, inRuns bool, use func(position int, f Fragment) error) error {
+	buf, release, err := c.Reader.Buffer(Identity(c.Column).Shards() * h.slotBytes())
 	if err != nil {
 		return err
 	}
 	defer release()
 	g := gathering{census: c, holders: h, inRuns: inRuns, buf: buf}
-	f, err := g.gather(from)
-	if err != nil {
-		return err
+	err = g.gather(wanted, from)
+	for position := range (wanted & g.intact).All() {
+		if err := use(position, g.fragments[position]); err != nil {
+			return err
+		}
 	}
-	return use(h.key, f)
+	if wanted&^g.intact == 0 { // a fragment that too few others contradict is still the best that there is
+		return nil
+	}
+	return err
 }
 
 func (g *gathering) slot(position int) []byte {
@@ -69,39 +82,41 @@ func (g *gathering) slot(position int) []byte {
 	return g.buf[position*n : position*n : (position+1)*n]
 }
 
-func (g *gathering) gather(untried group) (Fragment, error) {
-	own := int(uint32(g.ID) - g.Column.First)
-	for g.intact[own].Data == nil {
-		model, agreeing := g.majority()
-		if agreeing >= int(g.Column.Data) {
-			return g.compute(model, own)
+func (g *gathering) gather(wanted, untried Mask) error {
+	for {
+		agreeing := g.intact.Majority(g.agree)
+		missing, short := wanted&^agreeing, int(g.Column.Data)-agreeing.Count()
+		if missing == 0 {
+			return nil
+		}
+		if short <= 0 {
+			return g.compute(agreeing, missing)
 		}
 		untried &= g.have & g.heard
-		next := g.choose(untried&^g.damaged, int(g.Column.Data)-agreeing)
+		next := g.choose(untried&^g.damaged, missing, short)
 		if next == nil { // a disk may read today what it could not read before
-			next = g.choose(untried, 1)
+			next = g.choose(untried, missing, 1)
 		}
 		if next == nil {
-			return Fragment{}, ErrTooFew
+			return ErrTooFew
 		}
 		g.Reader.Read(g.key, next, g.inRuns)
 		for i := range next {
-			untried &^= one(next[i].ordinal)
+			untried &^= Only(next[i].ordinal)
 			g.take(&next[i])
 		}
 	}
-	return g.intact[own], nil
 }
 
-// choose returns a reading of the job's own position, or else of up to n positions that are still missing.
-func (g *gathering) choose(from group, n int) (next []Reading) {
-	if from&g.own != 0 {
-		n = 1 // those sources come first
+// choose returns readings of the missing positions if the sources have them all. Otherwise it returns up to n readings for a computation.
+func (g *gathering) choose(from, missing Mask, n int) (next []Reading) {
+	unread := g.positionsOf(from) &^ g.intact
+	if missing&^unread == 0 {
+		unread, n = missing, missing.Count()
 	}
-	for chosen := group(0); from != 0 && len(next) < n; from &= from - 1 {
-		i := from.first()
-		if position := g.position(i); g.intact[position].Data == nil && !chosen.has(position) {
-			chosen |= one(position)
+	for i := range from.All() {
+		if position := g.position(i); unread.Has(position) && len(next) < n {
+			unread &^= Only(position)
 			next = append(next, Reading{Source: g.sources[i], Fragment: Fragment{Data: g.slot(position)}, ordinal: i})
 		}
 	}
@@ -112,52 +127,45 @@ func (g *gathering) take(r *Reading) {
 	fid := blob.FileID{Volume: blob.VolumeID(r.Source.ID), Key: g.key}
 	switch {
 	case errors.Is(r.Err, ErrGone):
-		g.have &^= one(r.ordinal)
+		g.have &^= Only(r.ordinal)
 	case r.Err != nil && !errors.Is(r.Err, erasure.ErrDamaged):
-		g.fail(r.ordinal, r.Err)
+		g.stall(r.ordinal, r.Err)
 	case r.Err != nil || CheckFragment(g.Column, fid, r.Pairs, len(r.Data), crc32.Checksum(r.Data, castagnoli)) != nil:
-		g.damaged |= one(r.ordinal)
+		g.damaged |= Only(r.ordinal)
 	default:
-		g.intact[g.position(r.ordinal)] = r.Fragment
+		position := g.position(r.ordinal)
+		g.fragments[position], g.intact, g.served = r.Fragment, g.intact|Only(position), g.served|Only(r.ordinal)
 	}
 }
 
-// agrees compares what no checksum in the header covers.
-func (f *Fragment) agrees(other *Fragment) bool {
-	return f.Data != nil && other.Data != nil && f.Cookie == other.Cookie && bytes.Equal(f.Pairs, other.Pairs)
+// agree compares what no checksum in the header covers.
+func (g *gathering) agree(i, j int) bool {
+	a, b := &g.fragments[i], &g.fragments[j]
+	return a.Cookie == b.Cookie && bytes.Equal(a.Pairs, b.Pairs)
 }
 
-// majority returns a fragment with the cookie and the pairs that most fragments have.
-func (g *gathering) majority() (model Fragment, most int) {
-	all := g.intact[:Identity(g.Column).Shards()]
-	for i := range all {
-		n := 0
-		for j := range all {
-			if all[i].agrees(&all[j]) {
-				n++
-			}
-		}
-		if n > most {
-			model, most = all[i], n
-		}
-	}
-	return model, most
-}
-
-func (g *gathering) compute(model Fragment, position int) (Fragment, error) {
+// compute gives the missing positions the cookie and all pairs of the agreeing positions, whatever those pairs mean.
+func (g *gathering) compute(agreeing, missing Mask) error {
+	model := g.fragments[agreeing.First()]
 	h, err := HeaderIn(model.Pairs, g.key, g.Column)
 	if err != nil {
-		return Fragment{}, err
+		return err
 	}
-	fragments := make([][]byte, h.Shards())
-	for i := range fragments {
-		if fragments[i] = g.slot(i); model.agrees(&g.intact[i]) {
-			fragments[i] = g.intact[i].Data
+	data := make([][]byte, h.Shards())
+	for i := range data {
+		if data[i] = g.slot(i); agreeing.Has(i) {
+			data[i] = g.fragments[i].Data
 		}
 	}
-	err = h.Compute(fragments, position)
-	model.Data = fragments[position]
-	return model, err
+	g.intact = agreeing
+	for position := range missing.All() {
+		if err := h.Compute(data, position); err != nil {
+			return err
+		}
+		model.Data = data[position]
+		g.fragments[position], g.intact = model, g.intact|Only(position)
+	}
+	return nil
 }
 
 // isMissed reports whether an error of obtain concerns only its key.

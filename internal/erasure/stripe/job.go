@@ -3,6 +3,7 @@ package stripe
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"slices"
 
@@ -22,10 +23,15 @@ type Job struct {
 	Append func(blob.Key, Fragment) error
 	// Missing is told how many absent fragments Complete is about to compute. It may be nil.
 	Missing func(int)
+	// Retries yields before each probe of the sources whose reads have failed, and ends when they are to be given up. patient says that
+	// the job's work is lost without them. If Retries is nil, one failure ends the use of a source.
+	Retries func(patient bool) iter.Seq[int]
+	// Obstacle is the key of the IncompleteError that has ended the last attempt, or 0. It is tried before anything is written.
+	Obstacle blob.Key
 }
 
 // local is the Job.Local of a census that has one.
-const local group = 1
+const local Mask = 1
 
 // Result is what a column still lacks after a job.
 type Result struct {
@@ -34,6 +40,8 @@ type Result struct {
 	// Unheard is nil if all other columns have responded.
 	Unheard error
 	Covered []wire.ColumnSource // see wire.ColumnStatus
+	// Unnoticed is a key of the column that too few other columns have, and that none of them has skipped yet, or 0. Complete sets it.
+	Unnoticed blob.Key
 }
 
 // ErrLost says that all other columns have responded, and that they can't give a fragment.
@@ -59,52 +67,6 @@ func (c *census) resultOf(absent []*holders) Result {
 	}
 	slices.Sort(r.Skipped)
 	return r
-}
-
-// checkSources returns an error unless a rebuild may go on. A column that takes puts does not count: its list may lack a late stripe.
-func (c *census) checkSources() error {
-	if n := c.positions(c.heard &^ c.open); n < int(c.Column.Data) {
-		return errors.Join(fmt.Errorf("%w: %d closed columns respond, and a rebuild needs %d", ErrTooFew, n, c.Column.Data), c.failure)
-	}
-	if c.Local.ID != 0 && c.heard&local == 0 {
-		return fmt.Errorf("the earlier column on this server can't be read, so it stays: %w", c.failure)
-	}
-	return nil
-}
-
-// Rebuild fills an empty column. After an error the caller must drop what was appended. After a success Local is not needed any more.
-func (j *Job) Rebuild() (Result, error) {
-	c, err := j.count(0, math.MaxUint64)
-	if err != nil {
-		return Result{}, err
-	}
-	var absent []*holders
-	for _, h := range c.inLogOrder(func(*holders) bool { return true }) {
-		if err := c.checkSources(); err != nil {
-			return Result{}, err
-		}
-		// A fragment of an earlier self is copied even if its stripe is not whole, so that a move loses nothing.
-		err := ErrTooFew
-		if !c.isOver(h) && (c.isWhole(h) || h.have&c.own != 0) {
-			err = c.obtain(h, c.heard, true, j.Append)
-		}
-		if isMissed(err) {
-			absent = append(absent, h)
-		} else if err != nil {
-			return Result{}, err
-		}
-	}
-	for i, s := range c.sources { // a source may have gone since its last read
-		if c.heard.has(i) {
-			if _, err := j.Reader.Keys(s, 0, 1); err != nil {
-				c.fail(i, err)
-			}
-		}
-	}
-	if j.Local.ID != 0 && slices.ContainsFunc(absent, func(h *holders) bool { return h.have&local != 0 && !c.isDead(h) }) {
-		return Result{}, errors.Join(fmt.Errorf("%w to replace the damaged ones of the earlier column on this server, so it stays", ErrTooFew), c.failure)
-	}
-	return c.resultOf(absent), c.checkSources()
 }
 
 // countWithLocal is count for a job that needs its own column.
@@ -155,6 +117,7 @@ func (j *Job) Complete(pause func() error) (*Result, error) {
 	for _, h := range due {
 		if err == nil && c.isWhole(h) {
 			err = c.restore(h, len(due)*denseShare > len(c.keys))
+			c.reviveAll() // or one bad sector would hide all later keys from each comparison
 		}
 		if errors.Is(err, ErrGone) {
 			err = nil
@@ -163,6 +126,9 @@ func (j *Job) Complete(pause func() error) (*Result, error) {
 		}
 	}
 	r := c.resultOf(absent)
+	if few := c.inLogOrder(func(h *holders) bool { return h.have&local != 0 && h.skipped == 0 && !c.isWhole(h) }); len(few) > 0 {
+		r.Unnoticed = few[0].key
+	}
 	if n := c.positions(c.heard &^ local); err == nil && n < int(j.Column.Data) { // an old snapshot must not pass for complete
 		err = errors.Join(fmt.Errorf("%w: %d other columns respond, and a comparison needs %d", ErrTooFew, n, j.Column.Data), c.failure)
 	}
@@ -208,8 +174,8 @@ func (c *census) covered() (all []wire.ColumnSource, err error) {
 			exclude(h)
 		}
 	}
-	for ; candidates != 0; candidates &= candidates - 1 {
-		all = append(all, c.sources[candidates.first()])
+	for i := range candidates.All() {
+		all = append(all, c.sources[i])
 	}
 	return all, nil
 }

@@ -9,11 +9,13 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/erasure/columnclient"
 	"weed/internal/erasure/stripe"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/remote"
 	"weed/internal/task/pace"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 	"weed/storage/record"
 )
 
@@ -43,10 +45,11 @@ type setCopy struct {
 	named   map[blob.Key]blob.Cookie // nil until the names are saved
 
 	// These belong to one try.
-	reader  *setReader
-	columns map[int]*savedColumn // by position
-	wanted  positions            // the keys of columns
-	saved   map[blob.Key]positions
+	survey   *stripe.Survey
+	ordinary stripe.Mask          // of a set that dissolves
+	columns  map[int]*savedColumn // by position
+	wanted   stripe.Mask          // the keys of columns
+	saved    map[blob.Key]stripe.Mask
 }
 
 // run returns how many stripes of the saved rows lack a fragment.
@@ -61,7 +64,7 @@ func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
 		}
 		// One lost stripe must not keep all others out of the backup. The wait for the columns that are away is not repeated for each set.
 		late := time.Since(since) > remote.Patience
-		if (late || c.job.lacksStripes) && c.reader != nil && c.reader.hasEnough() {
+		if (late || c.job.lacksStripes) && c.survey != nil && c.survey.HasEnough() {
 			return lacking, nil
 		}
 		if late || remote.IsDenied(err) || !pause.For(ctx, remote.RetryPause) {
@@ -75,7 +78,7 @@ func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
 
 // try returns a sourceError if another try may save more.
 func (c *setCopy) try(ctx context.Context) (lacking int, _ error) {
-	c.reader = nil
+	c.survey = nil
 	set, err := c.job.sets.locate(ctx, c.listed.ID)
 	switch {
 	case errors.Is(err, client.ErrNotFound), err == nil && set == nil:
@@ -85,8 +88,10 @@ func (c *setCopy) try(ctx context.Context) (lacking int, _ error) {
 	case set.Set != c.listed.Column.Set || set.Data != len(c.volumes):
 		return 0, sourceError{fmt.Errorf("volume %d belongs to another store", c.listed.ID)}
 	}
-	c.reader = listSet(ctx, c.job.sets, set)
-	if err := c.open(ctx); err != nil {
+	if c.survey, err = stripe.List(c.listed.Column, columnclient.Sources(set), c.job.sets.reader(ctx, set)); err != nil {
+		return 0, err
+	}
+	if err := c.open(ctx, set); err != nil {
 		return 0, err
 	}
 	if err := c.addMissing(ctx); err != nil {
@@ -101,8 +106,8 @@ func (c *setCopy) try(ctx context.Context) (lacking int, _ error) {
 		return 0, err
 	}
 	// The rows of a store that is left out may name any stripe.
-	if lacking > 0 && c.reader.failed != 0 || len(c.job.SkipStores) > 0 && c.wanted != 0 && !c.reader.hasEnough() {
-		return lacking, sourceError{c.reader.failure}
+	if lacking > 0 && c.survey.Failure() != nil || len(c.job.SkipStores) > 0 && c.wanted != 0 && !c.survey.HasEnough() {
+		return lacking, sourceError{c.survey.Failure()}
 	}
 	return lacking, nil
 }
@@ -143,11 +148,12 @@ func (c *setCopy) asColumn(v *repo.Volume) {
 }
 
 // open reads which fragments the draft has.
-func (c *setCopy) open(ctx context.Context) error {
-	c.columns, c.wanted, c.saved = map[int]*savedColumn{}, 0, map[blob.Key]positions{}
+func (c *setCopy) open(ctx context.Context, set *wire.SetLocation) error {
+	c.columns, c.wanted, c.ordinary, c.saved = map[int]*savedColumn{}, 0, 0, map[blob.Key]stripe.Mask{}
 	for position := range c.volumes {
 		v := &c.volumes[position]
-		if c.reader.ordinary&only(position) != 0 {
+		if set.Columns[position].Ordinary {
+			c.ordinary |= stripe.Only(position)
 			asOrdinary(v)
 			continue
 		}
@@ -160,15 +166,15 @@ func (c *setCopy) open(ctx context.Context) error {
 			return err
 		}
 		column.keep(func(f repo.Fragment) bool { return !c.isOutdated(blob.Key(f.Key), blob.Cookie(*f.Cookie)) })
-		if c.named == nil && c.reader.failed == 0 { // not while deletions wait, or while the backup may be needed soon
-			column.dropSparse(c.reader.isWhole)
+		if c.named == nil && c.survey.Failure() == nil { // not while deletions wait, or while the backup may be needed soon
+			column.dropSparse(c.survey.IsWhole)
 		}
 		for _, s := range column.segments {
 			for _, f := range s.Fragments {
-				c.saved[blob.Key(f.Key)] |= only(position)
+				c.saved[blob.Key(f.Key)] |= stripe.Only(position)
 			}
 		}
-		c.columns[position], c.wanted = column, c.wanted|only(position)
+		c.columns[position], c.wanted = column, c.wanted|stripe.Only(position)
 	}
 	return nil
 }
@@ -184,19 +190,19 @@ func (c *setCopy) isOutdated(key blob.Key, cookie blob.Cookie) bool {
 }
 
 func (c *setCopy) addMissing(ctx context.Context) error {
-	for _, key := range c.reader.inLogOrder() {
+	for listed := range c.survey.All {
+		key := listed.Key
 		missing := c.wanted &^ c.saved[key]
-		if missing == 0 || !c.isNamed(key) && !c.reader.isWhole(key) {
+		if missing == 0 || !c.isNamed(key) && !c.survey.IsWhole(key) {
 			continue
 		}
-		got := c.reader.read(ctx, key, missing)
-		for position := range got.all() {
-			f := &c.reader.fragments[position]
-			if err := cmp.Or(c.columns[position].add(ctx, key, f, c.job.clock.Stamp(time.Now())), c.meter.Add(ctx, int64(len(f.Data)))); err != nil {
-				return err
-			}
+		err := c.survey.Read(key, missing, func(position int, f stripe.Fragment) error {
+			c.saved[key] |= stripe.Only(position)
+			return cmp.Or(c.columns[position].add(ctx, key, &f, c.job.clock.Stamp(time.Now())), c.meter.Add(ctx, int64(len(f.Data))))
+		})
+		if err != nil {
+			return err
 		}
-		c.saved[key] |= got
 		if err := cmp.Or(ctx.Err(), c.job.saveIfDue(ctx, func() error { return c.update(ctx) })); err != nil {
 			return err
 		}
@@ -207,8 +213,8 @@ func (c *setCopy) addMissing(ctx context.Context) error {
 // stays reports whether the point keeps a stripe. A stripe that a row names stays even if the cluster has lost it. Parts of any other stripe
 // are left out, because a restored store would have to find out that they are no loss.
 func (c *setCopy) stays(key blob.Key) bool {
-	unknown := len(c.job.SkipStores) > 0 && (c.reader.listed[key].in != 0 || !c.reader.hasEnough())
-	return c.isNamed(key) || c.saved[key] == c.wanted && (c.reader.isWhole(key) || unknown)
+	unknown := len(c.job.SkipStores) > 0 && (c.survey.Of(key).Have&^c.ordinary != 0 || !c.survey.HasEnough())
+	return c.isNamed(key) || c.saved[key] == c.wanted && (c.survey.IsWhole(key) || unknown)
 }
 
 func (c *setCopy) finish(ctx context.Context) error {

@@ -85,27 +85,30 @@ func (s *memorySet) locate(_ context.Context, id uint32) (*wire.SetLocation, err
 	return nil, client.ErrNotFound
 }
 
-func (s *memorySet) keys(_ context.Context, _ *wire.SetLocation, position int, after uint64) (page wire.ColumnKeys, _ error) {
+func (s *memorySet) reader(context.Context, *wire.SetLocation) stripe.Reader { return s }
+
+func (s *memorySet) Buffer(n int) ([]byte, func(), error) { return make([]byte, n), func() {}, nil }
+
+func (s *memorySet) Keys(source wire.ColumnSource, after, _ uint64) (page wire.ColumnKeys, _ error) {
+	position := source.ID - s.at.First
 	if s.columns[position] == nil {
 		return page, client.ErrUnavailable
 	}
 	for _, key := range slices.Sorted(maps.Keys(s.columns[position])) {
 		if uint64(key) > after && len(page.Keys) < 2 {
 			page.Keys, page.Places, page.Next = append(page.Keys, uint64(key)), append(page.Places, uint32(key)), uint64(key)
+			page.Sizes = append(page.Sizes, testPieceBytes)
 		}
 	}
 	return page, nil
 }
 
-func (s *memorySet) fragment(_ context.Context, _ *wire.SetLocation, position int, key blob.Key, f *stripe.Fragment) error {
-	stored, ok := s.columns[position][key]
-	if !s.at.Columns[position].Ordinary {
-		f.Cookie, f.Pairs = stored.Cookie, stored.Pairs
+func (s *memorySet) Read(key blob.Key, readings []stripe.Reading, _ bool) {
+	for i := range readings {
+		r := &readings[i]
+		stored := s.columns[r.Source.ID-s.at.First][key]
+		r.Cookie, r.Pairs, r.Data = stored.Cookie, stored.Pairs, append(r.Data, stored.Data...)
 	}
-	if f.Data = append(f.Data[:0], stored.Data...); !ok || f.Cookie != stored.Cookie {
-		return stripe.ErrGone
-	}
-	return nil
 }
 
 // backUp makes both passes of a run.

@@ -12,6 +12,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/disk/iosched"
+	"weed/internal/erasure/columnclient"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/storage"
@@ -76,7 +77,7 @@ func (s *handler) getFragment(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	ctx.SetContentType("application/octet-stream")
-	ctx.Response.Header.Set(wire.HeaderFragment, columns.HeaderOf(&b.Needle))
+	ctx.Response.Header.Set(wire.HeaderFragment, columnclient.HeaderOf(b.Cookie, b.Pairs))
 	ctx.Response.SetBodyStream(fragmentBody{io.NewSectionReader(b, 0, b.DataSize())}, int(b.DataSize()))
 }
 

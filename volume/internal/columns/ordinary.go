@@ -6,7 +6,6 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/erasure/stripe"
-	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/replica"
 	"weed/replication"
@@ -30,11 +29,7 @@ func (w *Worker) release(name Name, members []string) error {
 // verify is wire.StepVerify.
 func (w *Worker) verify(r *reader, c *wire.ColumnCommand) error {
 	r.local = wire.ColumnSource{ID: c.ID, Server: w.node.Self.Name}
-	job := stripe.Job{ID: blob.VolumeID(c.ID), Column: c.Column, Sources: c.Sources, Local: r.local, Reader: r}
-	return job.Verify(func() error {
-		pause.For(r.ctx, w.pulse)
-		return r.ctx.Err()
-	})
+	return r.job(blob.VolumeID(c.ID), c.Sources).Verify(r.pause)
 }
 
 // findSource is find that takes the epoch 0 for an ordinary volume. A copy that is being filled, or was left out, is no source.
@@ -47,10 +42,14 @@ func (w *Worker) findSource(name Name) (*replica.Volume, error) {
 		return nil, fmt.Errorf("volume %d: %w", name.ID, stripe.ErrOtherColumn)
 	}
 	if m := v.Member(); m != nil {
-		// A member that enters the next epoch still has all fragments. So a change of the group does not end a job of hours.
-		if s := m.Status(); !s.Config.Has(replication.Server(w.node.Self.Name)) || s.WholeIn == 0 || s.WholeIn+1 < s.Config.Epoch {
+		if s := m.Status(); !hasAllFragments(replication.Server(w.node.Self.Name), s.Config, s.WholeIn) {
 			return nil, fmt.Errorf("volume %d is not in sync: %w", name.ID, stripe.ErrOtherColumn)
 		}
 	}
 	return v, nil
+}
+
+// hasAllFragments also holds for a member that enters the next epoch. So a change of the group does not end a job of hours.
+func hasAllFragments(self replication.Server, group replication.Config, wholeIn uint64) bool {
+	return group.Has(self) && wholeIn != 0 && wholeIn+1 >= group.Epoch
 }

@@ -2,29 +2,28 @@ package columns
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
-	"fmt"
+	"iter"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/valyala/fasthttp"
 	"golang.org/x/sync/semaphore"
 
-	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/disk/iosched"
-	"weed/internal/erasure"
+	"weed/internal/erasure/columnclient"
 	"weed/internal/erasure/stripe"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
-	"weed/storage"
-	"weed/volume/internal/core"
 )
 
 const (
-	// readTimeout bounds the read of a fragment, which may wait for its turn on a busy disk.
-	readTimeout = 30 * time.Second
+	// A source whose read has failed gets so many probes at once, unless they take longer than quickTime.
+	quickProbes, quickTime = 8, 5 * time.Second
+	// slowRead is below the time after which a disk counts as hung.
+	slowRead = 3 * time.Second
+	// sourcePatience covers the attempts of a drive and of the kernel at one bad sector, and the opening of that disk afterwards.
+	sourcePatience, probeEvery = 3 * time.Minute, 500 * time.Millisecond
 	// memoryBytes bounds the stripes that are being computed. It holds three of the largest at 6+2.
 	memoryBytes = 66 << 20
 )
@@ -35,23 +34,47 @@ var (
 	buffers = sync.Pool{New: func() any { return new([]byte) }}
 )
 
-// reader is the stripe.Reader of one job.
+// reader is the stripe.Reader of one job. It reads the column of its own server without the network.
 type reader struct {
+	columnclient.Reader
 	w       *Worker
-	ctx     context.Context
-	class   iosched.Class
 	column  wire.Column
 	local   wire.ColumnSource
-	address func(server string) string
 	advance func(bytes int) error // nil for a job that no master watches
+	// metSlowRead earns patience even before the first fragment, which may be near a bad sector. A dead disk fails at once.
+	metSlowRead bool
+}
+
+func (w *Worker) newReader(ctx context.Context, column wire.Column, class iosched.Class) *reader {
+	return &reader{Reader: columnclient.Reader{Ctx: ctx, Client: w.node.Client, Set: column.Set, Class: class}, w: w, column: column}
+}
+
+// job returns a job without its Append.
+func (r *reader) job(id blob.VolumeID, sources []wire.ColumnSource) *stripe.Job {
+	return &stripe.Job{ID: id, Column: r.column, Sources: sources, Local: r.local, Reader: r, Retries: r.retries}
+}
+
+// retries is stripe.Job.Retries.
+func (r *reader) retries(patient bool) iter.Seq[int] {
+	patient, r.metSlowRead = patient || r.metSlowRead, false
+	return func(yield func(int) bool) {
+		for n, began := 1, time.Now(); r.Ctx.Err() == nil && yield(n); n++ {
+			isQuick := n < quickProbes && time.Since(began) < quickTime
+			if !isQuick && (!patient || time.Since(began) >= sourcePatience || !pause.For(r.Ctx, probeEvery)) {
+				return
+			}
+		}
+	}
+}
+
+// pause waits until the puts and deletes in flight have reached all columns.
+func (r *reader) pause() error {
+	pause.For(r.Ctx, r.w.pulse)
+	return r.Ctx.Err()
 }
 
 func (r *reader) name(s wire.ColumnSource) Name {
 	return Name{blob.VolumeID(s.ID), r.column.Set, s.Epoch}
-}
-
-func (r *reader) query(s wire.ColumnSource) string {
-	return fmt.Sprintf("?volumeId=%d&set=%d&epoch=%d", s.ID, r.column.Set, s.Epoch)
 }
 
 // Keys implements stripe.Reader.
@@ -59,67 +82,29 @@ func (r *reader) Keys(s wire.ColumnSource, after, until uint64) (page wire.Colum
 	if s == r.local {
 		return r.w.Keys(r.name(s), after, until)
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, core.FetchTimeout)
-	defer cancel()
-	err = r.w.node.Client.GetJSON(ctx, r.address(s.Server), fmt.Sprintf("%s%s&after=%d&until=%d", wire.PathColumnKeys, r.query(s), after, until), &page)
-	return page, err
+	return r.Reader.Keys(s, after, until)
 }
 
 // Read implements stripe.Reader.
 func (r *reader) Read(key blob.Key, readings []stripe.Reading, inRuns bool) {
-	ctx, cancel := context.WithTimeout(r.ctx, readTimeout)
-	defer cancel()
-	var group sync.WaitGroup
-	for i := range readings {
-		read, into := r.readRemote, &readings[i]
-		if into.Source == r.local {
-			read = r.readLocal
-		}
-		group.Go(func() { into.Err = read(ctx, key, into, inRuns) })
+	began := time.Now()
+	defer func() { r.metSlowRead = time.Since(began) >= slowRead }()
+	if first := &readings[0]; first.Source == r.local { // a job reads its own position first
+		first.Err, readings = r.readLocal(key, first, inRuns), readings[1:]
 	}
-	group.Wait()
+	r.Reader.Read(key, readings, inRuns)
 }
 
-func (r *reader) readLocal(ctx context.Context, key blob.Key, into *stripe.Reading, inRuns bool) error {
-	b, err := r.w.Open(ctx, r.name(into.Source), key, r.class, inRuns)
+func (r *reader) readLocal(key blob.Key, into *stripe.Reading, inRuns bool) error {
+	ctx, cancel := context.WithTimeout(r.Ctx, columnclient.ReadTimeout)
+	defer cancel()
+	b, err := r.w.Open(ctx, r.name(into.Source), key, r.Class, inRuns)
 	if err != nil {
 		return err
 	}
 	into.Cookie, into.Pairs, into.Data = b.Cookie, b.Pairs, slices.Grow(into.Data, int(b.DataSize()))[:b.DataSize()]
 	_, err = b.ReadAt(into.Data, 0)
 	return err
-}
-
-// HeaderOf returns the wire.HeaderFragment of a fragment.
-func HeaderOf(n *storage.Needle) string {
-	return base64.StdEncoding.EncodeToString(append(binary.BigEndian.AppendUint32(nil, uint32(n.Cookie)), n.Pairs...))
-}
-
-func (r *reader) readRemote(ctx context.Context, key blob.Key, into *stripe.Reading, inRuns bool) error {
-	request := client.Request{Method: fasthttp.MethodGet, Host: r.address(into.Source.Server), Idempotent: true,
-		Path: fmt.Sprintf("%s%s&key=%d&%s=%s", wire.PathColumnFragment, r.query(into.Source), uint64(key), wire.ClassParam, r.class)}
-	if inRuns {
-		request.Path += "&runs=1"
-	}
-	var header []byte
-	request.AnswerField = func(name, value []byte) {
-		if string(name) == wire.HeaderFragment {
-			header, _ = base64.StdEncoding.AppendDecode(nil, value) // the job checks the pairs
-		}
-	}
-	status, body, err := r.w.node.Client.Forward(ctx, &request, into.Data)
-	switch {
-	case err != nil:
-		return err
-	case status == fasthttp.StatusGone: // not 404, which any other program at that address would send
-		return stripe.ErrGone
-	case status == fasthttp.StatusUnprocessableEntity:
-		return erasure.ErrDamaged
-	case status != fasthttp.StatusOK || len(header) < 4:
-		return fmt.Errorf("it responds %d: %.200q", status, body)
-	}
-	into.Cookie, into.Pairs, into.Data = blob.Cookie(binary.BigEndian.Uint32(header)), header[4:], body
-	return nil
 }
 
 // Buffer implements stripe.Reader. A job borrows memory for one stripe at a time, so a single repair never waits for a whole rebuild.
@@ -129,7 +114,7 @@ func (r *reader) Buffer(bytes int) (buf []byte, release func(), err error) {
 	}
 	weight := int64(min(bytes, memoryBytes))
 	if err == nil {
-		err = memory.Acquire(r.ctx, weight)
+		err = memory.Acquire(r.Ctx, weight)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -140,7 +125,7 @@ func (r *reader) Buffer(bytes int) (buf []byte, release func(), err error) {
 	}
 	// A job may be stuck in a disk that hangs, and the columns of that disk need the memory to be rebuilt. Package steps bounds such jobs.
 	uncount := sync.OnceFunc(func() { memory.Release(weight) })
-	stop := context.AfterFunc(r.ctx, uncount)
+	stop := context.AfterFunc(r.Ctx, uncount)
 	return (*pooled)[:bytes], func() {
 		stop()
 		buffers.Put(pooled)

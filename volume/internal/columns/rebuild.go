@@ -3,13 +3,8 @@ package columns
 import (
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"io"
-	"time"
 
 	"weed/internal/blob"
-	"weed/internal/disk/vfs"
-	"weed/internal/erasure"
 	"weed/internal/erasure/stripe"
 	"weed/internal/wire"
 	"weed/replica"
@@ -29,32 +24,22 @@ func (w *Worker) rebuild(r *reader, c *wire.ColumnCommand, status *wire.ColumnSt
 	if old != nil && old.Disabled().Err() == nil && c.Step != wire.StepClone {
 		r.local = wire.ColumnSource{ID: c.ID, Server: w.node.Self.Name, Epoch: old.Column().Epoch, Former: true}
 	}
-	draft, err := w.beginDraft(c)
+	log := &newLog{r: r, command: c}
+	defer func() { err = errors.Join(err, log.close()) }()
+	result, err := w.fill(log)
+	if err == nil {
+		status.Sum, err = log.finish(result.Skipped)
+	}
 	if err != nil {
 		return err
 	}
-	defer w.node.Store.CheckSpace()
-	defer func() { err = errors.Join(err, draft.Close()) }()
-	result, err := w.fill(draft, r, c, status)
-	if err != nil {
-		return err
-	}
-	v, err := w.node.Store.InstallColumn(id, draft, old)
+	v, err := w.node.Store.InstallColumn(id, log.files, old)
 	if err != nil {
 		return err
 	}
 	w.edit(v, func(s *state) { s.lacking = result.Lacking })
 	w.node.Log.Info("column rebuilt", "volume", id, "step", c.Step, "epoch", c.Column.Epoch, "bytes", v.SizeBytes(), "skipped", len(result.Skipped))
 	return nil
-}
-
-func (w *Worker) beginDraft(c *wire.ColumnCommand) (*storage.Draft, error) {
-	id, state := blob.VolumeID(c.ID), erasure.ColumnState{Column: stripe.Identity(c.Column), Phase: uint8(wire.ColumnClosed)}
-	if c.Step == wire.StepRebuild {
-		return w.node.Store.BeginDraft(id, c.Collection, state, c.Bytes, c.Reserve)
-	}
-	state.Phase = uint8(wire.ColumnFormer) // a delete would make the twins differ
-	return w.node.Store.BeginTwin(id, c.Collection, state, blob.PlacementFromByte(c.Twins.Placement), time.Unix(c.Twins.Second, 0), c.Bytes)
 }
 
 // checkReplaceable judges the volume that this server has under the id of a rebuild. done says that it is the result of the same command.
@@ -71,25 +56,13 @@ func checkReplaceable(old *replica.Volume, c *wire.ColumnCommand) (done bool, er
 	}
 }
 
-// fill computes the fragments into a draft, and makes the draft durable.
-func (w *Worker) fill(draft *storage.Draft, r *reader, c *wire.ColumnCommand, status *wire.ColumnStatus) (result stripe.Result, err error) {
-	behind := vfs.WriteBehind{File: draft.File(), Runs: w.node.Runs(r.ctx, draft.Directory(), r.class), Cold: true}
-	end, sum := int64(storage.SuperblockSize), crc32.New(crc32.MakeTable(crc32.Castagnoli))
-	job := stripe.Job{ID: blob.VolumeID(c.ID), Column: c.Column, Sources: c.Sources, Local: r.local, Reader: r}
-	job.Append = func(key blob.Key, f stripe.Fragment) (err error) {
-		n, from, isTwin := needleOf(key, f), end, c.Step != wire.StepRebuild
-		if isTwin {
-			n.LastModified = c.Twins.Second
-		}
-		if end, err = draft.Append(n); err == nil && isTwin { // servers of different releases might write different bytes
-			_, err = io.Copy(sum, io.NewSectionReader(draft.File(), from, end-from))
-		}
-		if err != nil {
-			return err
-		}
-		return behind.Wrote(end)
-	}
-	switch c.Step {
+// fill computes the fragments into a new log.
+func (w *Worker) fill(log *newLog) (result stripe.Result, err error) {
+	job := log.r.job(blob.VolumeID(log.command.ID), log.command.Sources)
+	w.mu.Lock()
+	job.Append, job.Obstacle = log.append, w.obstacles[job.ID]
+	w.mu.Unlock()
+	switch log.command.Step {
 	case wire.StepTwin:
 		err = job.Twin()
 	case wire.StepClone:
@@ -97,12 +70,12 @@ func (w *Worker) fill(draft *storage.Draft, r *reader, c *wire.ColumnCommand, st
 	default:
 		result, err = job.Rebuild()
 	}
-	status.Sum = sum.Sum32()
-	if err != nil {
-		return result, errors.Join(err, behind.Wait())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if incomplete, ok := errors.AsType[*stripe.IncompleteError](err); ok { // the lists of the sources do not show each kind of damage
+		w.obstacles[job.ID] = incomplete.Key
+	} else if err == nil {
+		delete(w.obstacles, job.ID)
 	}
-	if err := errors.Join(behind.Finish(end), r.ctx.Err()); err != nil {
-		return result, err
-	}
-	return result, draft.Finish(result.Skipped)
+	return result, err
 }

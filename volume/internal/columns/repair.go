@@ -7,15 +7,15 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"slices"
 
 	"weed/internal/blob"
 	"weed/internal/disk/iosched"
 	"weed/internal/erasure"
+	"weed/internal/erasure/columnclient"
 	"weed/internal/erasure/stripe"
-	"weed/internal/task/pause"
 	"weed/internal/wire"
 	"weed/replica"
-	"weed/storage"
 	"weed/volume/internal/core"
 	"weed/volume/internal/steps"
 )
@@ -35,30 +35,9 @@ func (w *Worker) ownJob(ctx context.Context, v *replica.Volume, class iosched.Cl
 	if set == nil || set.Set != own.Set || set.Columns[uint32(v.ID())-set.First].Epoch != own.Epoch || own.Phase == wire.ColumnFormer {
 		return nil, nil, errNotRecorded
 	}
-	var sources []wire.ColumnSource
-	for i, c := range set.Columns {
-		if id := set.First + uint32(i); id != uint32(v.ID()) && c.URL != "" {
-			sources = append(sources, wire.ColumnSource{ID: id, Server: c.URL, Epoch: c.Epoch})
-		}
-	}
-	r := &reader{w: w, ctx: ctx, class: class, address: func(url string) string { return url }}
-	return r.jobFor(v, sources), r, nil
-}
-
-// appendTo lets a job append to a column, until end is called.
-func (r *reader) appendTo(v *replica.Volume, job *stripe.Job) (end func()) {
-	repairs := v.BeginRepairs()
-	job.Append = func(key blob.Key, f stripe.Fragment) error {
-		err := r.w.node.Turn(r.ctx, v.Directory(), r.class, len(f.Data))
-		if err == nil {
-			err = repairs.Put(needleOf(key, f))
-		}
-		if errors.Is(err, storage.ErrNotFound) {
-			return stripe.ErrGone
-		}
-		return err
-	}
-	return repairs.End
+	others := slices.DeleteFunc(columnclient.Sources(set), func(s wire.ColumnSource) bool { return s.ID == uint32(v.ID()) || s.Server == "" })
+	r := w.newReader(ctx, own, class)
+	return r.jobFor(v, others), r, nil
 }
 
 // whileEnabled returns a context that also ends when the disk of a column is taken out of service.
@@ -71,7 +50,7 @@ func whileEnabled(ctx context.Context, v *replica.Volume) (_ context.Context, en
 	}
 }
 
-// Repair computes a damaged fragment, and appends it. Errors are those of stripe.Job.Repair.
+// Repair computes a damaged fragment, and stores it. Errors are those of stripe.Job.Repair.
 func (w *Worker) Repair(v *replica.Volume, key blob.Key) error {
 	if err := v.Unwritable(); err != nil { // the masters have the whole column rebuilt
 		return err
@@ -103,10 +82,7 @@ func (w *Worker) complete(v *replica.Volume, job *stripe.Job, r *reader) (stripe
 	before := w.Gaps(v)
 	// The repair of many fragments takes long, and the masters must know the margin meanwhile.
 	job.Missing = func(n int) { w.edit(v, func(s *state) { s.lacking = max(s.lacking, n) }) }
-	result, err := job.Complete(func() error {
-		pause.For(r.ctx, w.pulse)
-		return r.ctx.Err()
-	})
+	result, err := job.Complete(r.pause)
 	if result == nil {
 		return stripe.Result{}, err
 	}
@@ -130,7 +106,31 @@ func (w *Worker) compare(ctx context.Context, v *replica.Volume) error {
 		return err
 	}
 	result, err := w.complete(v, job, r)
-	return cmp.Or(err, result.Unheard)
+	if err := cmp.Or(err, result.Unheard); err != nil {
+		return err
+	}
+	return w.announce(ctx, v, result.Unnoticed)
+}
+
+// announce has the other columns compare their keys, if this column has come back with a key that they lack. They then skip the key, and
+// so the rows are asked about it. Only the first comparison announces: under writes, the columns would otherwise keep waking each other.
+func (w *Worker) announce(ctx context.Context, v *replica.Volume, key blob.Key) error {
+	var announced bool
+	if w.edit(v, func(s *state) { announced = s.announced }); !announced && key != 0 {
+		ctx, cancel := context.WithTimeout(ctx, core.FetchTimeout)
+		defer cancel()
+		set, err := w.node.Client.Columns().Locate(ctx, v.ID())
+		for i := 0; err == nil && set != nil && i < len(set.Columns); i++ {
+			if id := blob.VolumeID(set.First + uint32(i)); id != v.ID() {
+				err = w.node.Client.Columns().Suspect(ctx, set, blob.FileID{Volume: id, Key: key})
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	w.edit(v, func(s *state) { s.announced = true })
+	return nil
 }
 
 // Scrub is what a column adds to the pass over its log: it compares its keys with the other columns, and computes a sample of its parity.

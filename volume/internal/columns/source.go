@@ -43,7 +43,8 @@ func (w *Worker) Keys(name Name, after, until uint64) (wire.ColumnKeys, error) {
 	}
 	// The state is read first. A column that is closed in it has all its puts in the index, and so has a key that is no longer skipped.
 	state := cmp.Or(v.ColumnState(), &erasure.ColumnState{})
-	page := wire.ColumnKeys{Phase: stripe.Describe(state).Phase, Unsure: state.Unsure || hasLostKeys(v)}
+	page := wire.ColumnKeys{Phase: stripe.Describe(state).Phase, Unsure: state.Unsure || hasLostKeys(v),
+		ReadOnly: v.ReadOnly()&(storage.CauseDisk|storage.CauseFiles) != 0}
 	for key, at := range v.Keys(blob.Key(after), blob.Key(until)) {
 		page.Keys, page.Places, page.Sizes = append(page.Keys, uint64(key)), append(page.Places, at.Offset), append(page.Sizes, uint32(at.Size))
 		if len(page.Keys) == pageKeys {

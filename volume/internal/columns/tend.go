@@ -28,12 +28,13 @@ const (
 // state is what is known of a column since it was opened. Its zero value asks for a comparison: the disk may be an old snapshot, or may
 // have lost writes that were not synced.
 type state struct {
-	lacking  int        // see stripe.Result
-	suspects []blob.Key // that readers have reported
-	compared bool       // with all other columns, and no reader has missed a key since
-	tending  bool
-	retryAt  time.Time
-	wait     time.Duration
+	lacking   int        // see stripe.Result
+	suspects  []blob.Key // that readers have reported
+	compared  bool       // with all other columns, and no reader has missed a key since
+	announced bool       // see announce
+	tending   bool
+	retryAt   time.Time
+	wait      time.Duration
 }
 
 func (w *Worker) edit(v *replica.Volume, change func(*state)) {
@@ -84,15 +85,15 @@ func (w *Worker) Suspect(fid blob.FileID) error {
 
 // Run checks reported fragments, and compares the columns that may lack something, until ctx ends.
 func (w *Worker) Run(ctx context.Context) {
-	var group sync.WaitGroup
-	defer group.Wait()
+	var running sync.WaitGroup
+	defer running.Wait()
 	slots := semaphore.NewWeighted(comparedAtOnce)
 	for pause.For(ctx, w.pulse) {
 		for _, v := range w.due() {
 			if slots.Acquire(ctx, 1) != nil {
 				return
 			}
-			group.Go(func() {
+			running.Go(func() {
 				release := sync.OnceFunc(func() { slots.Release(1) })
 				defer release()
 				defer context.AfterFunc(v.Disabled(), release)() // a disk that hangs must not hold up the others

@@ -25,6 +25,7 @@ import (
 type Damage interface {
 	NoteDamaged(v *replica.Volume, key blob.Key) (isNew bool)
 	NoteFound()
+	NoteRepaired(v *replica.Volume, offset int64, changed bool)
 	// DamagedKeys and CountDamaged do not touch the disk.
 	DamagedKeys(v *replica.Volume) []blob.Key
 	CountDamaged(v *replica.Volume) int
@@ -40,13 +41,15 @@ type Worker struct {
 
 	completing idlock.Locks[*replica.Volume] // so that the skipped keys of an older comparison never replace newer ones
 
-	mu     sync.Mutex // guards states
-	states map[*replica.Volume]*state
+	mu        sync.Mutex // guards what follows
+	states    map[*replica.Volume]*state
+	obstacles map[blob.VolumeID]blob.Key // see stripe.Job.Obstacle
 }
 
 // NewWorker returns a worker that is not running yet. pulse is the heartbeat interval.
 func NewWorker(node *core.Node, runner *steps.Runner, damage Damage, pulse time.Duration) *Worker {
-	return &Worker{node: node, runner: runner, damage: damage, pulse: pulse, runs: runLoader{node: node, runner: runner}, states: map[*replica.Volume]*state{}}
+	return &Worker{node: node, runner: runner, damage: damage, pulse: pulse, runs: runLoader{node: node, runner: runner},
+		states: map[*replica.Volume]*state{}, obstacles: map[blob.VolumeID]blob.Key{}}
 }
 
 // Request serves wire.PathColumn.
@@ -60,9 +63,12 @@ func (w *Worker) Request(command wire.ColumnCommand) wire.ColumnStatus {
 
 func (w *Worker) run(ctx context.Context, step *steps.Step, c *wire.ColumnCommand) (status wire.ColumnStatus, err error) {
 	name := nameOf(blob.VolumeID(c.ID), c.Column)
-	r := &reader{w: w, ctx: ctx, column: c.Column, advance: step.Advance,
-		address: func(server string) string { return w.node.AddressOf(replication.Server(server)) }}
-	r.class, _ = iosched.ParseClass(c.Class)
+	class, _ := iosched.ParseClass(c.Class)
+	r := w.newReader(ctx, c.Column, class)
+	r.advance = step.Advance
+	r.Reach = func(s wire.ColumnSource, request func(string) error) error {
+		return request(w.node.AddressOf(replication.Server(s.Server)))
+	}
 	switch c.Step {
 	case wire.StepClose:
 		return status, w.close(name, c.Column.Phase)
@@ -123,7 +129,7 @@ func (w *Worker) discard(name Name) error {
 func (r *reader) jobFor(v *replica.Volume, sources []wire.ColumnSource) *stripe.Job {
 	r.column = v.Column()
 	r.local = wire.ColumnSource{ID: uint32(v.ID()), Server: r.w.node.Self.Name, Epoch: r.column.Epoch}
-	return &stripe.Job{ID: v.ID(), Column: r.column, Sources: sources, Local: r.local, Reader: r}
+	return r.job(v.ID(), sources)
 }
 
 func needleOf(key blob.Key, f stripe.Fragment) *storage.Needle {

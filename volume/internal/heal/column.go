@@ -8,8 +8,8 @@ import (
 	"weed/volume/internal/core"
 )
 
-// repairFragment is Repair for a column, which has no copy with the same offsets. The fragment is computed and appended. The damaged record
-// stays as garbage until a vacuum, so the best result is core.ErrGarbage.
+// repairFragment is Repair for a column, which has no copy with the same offsets. The fragment is computed. If it is appended, the damaged
+// record stays as garbage until a vacuum, and the result is core.ErrGarbage.
 func (h *Healer) repairFragment(v *replica.Volume, offset int64) error {
 	key, known := v.KeyAt(offset)
 	if now, live := v.OffsetOf(key); !known || !live || now != offset {
@@ -23,7 +23,10 @@ func (h *Healer) repairFragment(v *replica.Volume, offset int64) error {
 	case err != nil:
 		return err
 	}
-	h.scrub.NoteReplaced(v)
 	h.node.Log.Warn("a damaged fragment was computed from the other columns", "volume", v.ID(), "offset", offset)
+	if now, _ := v.OffsetOf(key); now == offset {
+		return nil
+	}
+	h.scrub.NoteReplaced(v)
 	return core.ErrGarbage
 }
