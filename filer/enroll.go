@@ -248,7 +248,8 @@ func (r *storeReporter) lookAtStripes(ctx context.Context) *wire.StripeReport {
 	}
 	judged, _ := fsck.Judged(ctx, r.store)
 	drops, _ := r.store.Drops(ctx, "", 1)
-	return &wire.StripeReport{Judged: judged, Drops: len(drops) > 0}
+	leaked, _ := fsck.LeakedFragments(ctx, r.store)
+	return &wire.StripeReport{Judged: judged, Leaked: leaked, Drops: len(drops) > 0}
 }
 
 // noteDegraded notes which copies of the store are not sound.

@@ -66,6 +66,7 @@ type StoreReport struct {
 type StripeReport struct {
 	Judged uint64 `json:"judged,omitempty,string"` // the last StoreVerdict.Skipped after which the store was verified
 	Drops  bool   `json:"drops,omitempty"`         // deletions are pending, which may remove such keys
+	Leaked uint64 `json:"leaked,omitempty"`        // the fragments with such keys that the last verification has found without any use
 }
 
 // A FormerStore is a store that is at hand, so it is not lost.
@@ -172,6 +173,7 @@ const (
 	StoreSiteTrouble = "site"       // a link with another site has a problem
 	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
 	StoreUnverified  = "unverified" // columns have skipped keys, and a store has not been verified since
+	StoreLeaked      = "leaked"     // columns keep fragments that no row of a store needs
 	StoreRestoring   = "restoring"  // a restore into a store is not finished
 	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more
 

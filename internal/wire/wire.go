@@ -317,6 +317,8 @@ type Disk struct {
 	Freeing bool `json:"freeing,omitempty"`
 	// Computable counts those Volumes of a broken disk that are columns which other disks can rebuild. Only the leader's overview has it.
 	Computable int `json:"computable,omitempty"`
+	// Needed counts its other columns, without which some stripes may be lost. Only the leader's overview has it.
+	Needed int `json:"needed,omitempty"`
 	// Foreign says that the disk at this path belongs to another server, and is left alone.
 	Foreign bool `json:"foreign,omitempty"`
 }

@@ -20,7 +20,7 @@ func (v *Run) rememberLost(ctx context.Context, skipped uint64) {
 		_, err = v.checker.Store.SetSetting(ctx, raw.SettingLost, version, strconv.AppendUint(nil, v.lostFiles, 10))
 	}
 	if err == nil && skipped != 0 && v.result.Failures == 0 {
-		err = writeNumber(ctx, v.checker.Store, judgedSetting, skipped)
+		err = v.rememberJudged(ctx, skipped)
 	}
 	if err != nil && ctx.Err() == nil {
 		v.checker.Log.Warn("the result of a check was not saved, so weed status does not show it", "lost", v.lostFiles, "error", err)

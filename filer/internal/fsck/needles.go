@@ -34,6 +34,7 @@ func (n *needle) is(state uint8) bool { return n.state&state != 0 }
 // needleSet holds the needles of some volumes, or a part of them.
 type needleSet struct {
 	part, parts uint64
+	anyCookie   bool                       // the needles come from indexes, which have no cookies
 	sieve       *sieve                     // its settled keys are left out
 	volumes     map[blob.VolumeID][]needle // each list is sorted by key
 }
@@ -62,7 +63,7 @@ func (s *needleSet) isLost(fid blob.FileID) bool {
 
 // mark adds state bits to a blob, if the blob is in the set.
 func (s *needleSet) mark(fid blob.FileID, state uint8) {
-	if n := s.find(fid.Volume, fid.Key); n != nil && n.cookie == uint32(fid.Cookie) {
+	if n := s.find(fid.Volume, fid.Key); n != nil && (s.anyCookie || n.cookie == uint32(fid.Cookie)) {
 		n.state |= state
 	}
 }

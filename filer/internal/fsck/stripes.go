@@ -14,6 +14,7 @@ import (
 	"weed/client"
 	"weed/filer/codec"
 	"weed/internal/blob"
+	"weed/internal/erasure/columnclient"
 	"weed/internal/erasure/stripe"
 	"weed/internal/wire"
 )
@@ -85,19 +86,28 @@ func (v *Run) addKnownDamage(ctx context.Context, column *client.Volume) error {
 	if at < 0 || column.Gaps.Lacking == 0 {
 		return nil
 	}
-	for after := uint64(0); len(v.unreadable) <= 2*wire.MaxUnreadable; {
-		var page wire.ColumnKeys
-		path := fmt.Sprintf("%s?volumeId=%d&set=%d&epoch=%d&after=%d", wire.PathColumnKeys, column.ID, column.Column.Set, column.Column.Epoch, after)
-		err := v.checker.Client.GetJSON(ctx, column.Copies[at].Server, path, &page)
-		for _, key := range page.Damaged {
-			v.unreadable[blob.FileID{Volume: blob.VolumeID(column.ID), Key: blob.Key(key)}] = true
-		}
-		if err != nil || page.Next <= after {
-			return err
-		}
-		after = page.Next
+	survey, err := v.listColumns(ctx, column.Column, wire.ColumnSource{ID: column.ID, Server: column.Copies[at].Server, Epoch: column.Column.Epoch})
+	if err != nil {
+		return err
 	}
-	return errors.New("more fragments are damaged than one run checks")
+	for listed := range survey.All {
+		if len(v.unreadable) > 2*wire.MaxUnreadable {
+			return errors.New("more fragments are damaged than one run checks")
+		}
+		if listed.Damaged != 0 {
+			v.unreadable[blob.FileID{Volume: blob.VolumeID(column.ID), Key: listed.Key}] = true
+		}
+	}
+	return nil
+}
+
+// listColumns lists some columns of a set. It fails unless all respond.
+func (v *Run) listColumns(ctx context.Context, set wire.Column, sources ...wire.ColumnSource) (*stripe.Survey, error) {
+	survey, err := stripe.List(set, sources, &columnclient.Reader{Ctx: ctx, Client: v.checker.Client, Set: set.Set})
+	if err != nil {
+		return nil, err
+	}
+	return survey, survey.Failure()
 }
 
 // examineStripes finds the fates of the suspects' fragments.
@@ -177,10 +187,10 @@ func (v *Run) examine(ctx context.Context, d *doubt) (err error) {
 	return nil
 }
 
-// readAll compares the fragments with the checksums from the time of the write.
+// readAll compares the fragments with the checksums from the time of the write. It reads them as clients do, with the cookie of the row.
 func (d *doubt) readAll(ctx context.Context, columns client.Columns) {
-	var header *stripe.Header
-	sums := make([]uint32, d.Shards())
+	var valid stripe.Mask
+	headers, sums := make([]stripe.Header, d.Shards()), make([]uint32, d.Shards())
 	for i := range d.fates {
 		if d.fates[i] != present {
 			continue
@@ -192,7 +202,7 @@ func (d *doubt) readAll(ctx context.Context, columns client.Columns) {
 			sums[i], _ = sum.Sum32(), body.Close()
 		}
 		if h, err := stripe.ParseHeader(text, d.first.Key); err == nil && h.Layout == d.Layout {
-			header = &h
+			headers[i], valid = h, valid|stripe.Only(i)
 		}
 		switch refused, _ := errors.AsType[*client.StatusError](err); {
 		case err == nil:
@@ -204,8 +214,9 @@ func (d *doubt) readAll(ctx context.Context, columns client.Columns) {
 			d.fates[i], d.failures[i] = silent, err
 		}
 	}
+	agreeing := valid.Majority(func(i, j int) bool { return headers[i] == headers[j] })
 	for i := range d.fates {
-		if d.fates[i] == present && (header == nil || header.Sums[i] != sums[i]) {
+		if d.fates[i] == present && (agreeing == 0 || headers[agreeing.First()].Sums[i] != sums[i]) {
 			d.fates[i] = destroyed
 		}
 	}

@@ -151,6 +151,7 @@ var storeKinds = map[string]Kind{
 	wire.StoreSiteTrouble: MirrorTrouble,
 	wire.StoreOneCopy:     MetadataOneCopy,
 	wire.StoreUnverified:  StripesUnverified,
+	wire.StoreLeaked:      PiecesLeaked,
 	wire.StoreRestoring:   RestoreUnfinished,
 	wire.StoreLostFiles:   FilesLost,
 

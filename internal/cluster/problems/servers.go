@@ -22,13 +22,14 @@ func Servers(o *wire.Overview) []wire.ServerOverview {
 
 // A layout is what the advice for a disk depends on, besides that disk.
 type layout struct {
-	masters *client.ClusterStatus
-	owners  map[string]string // the server of each directory; "" if several servers have that path
+	masters   *client.ClusterStatus
+	owners    map[string]string // the server of each directory; "" if several servers have that path
+	lacksData bool              // some data can't be read
 }
 
 // OfServers returns the problems of all servers and their disks.
 func OfServers(masters *client.ClusterStatus, o *wire.Overview, now time.Time) (all []Problem) {
-	servers, l := Servers(o), layout{masters, map[string]string{}}
+	servers, l := Servers(o), layout{masters, map[string]string{}, o.Survival != nil && !o.Survival.Partial && o.Survival.Unreadable > 0}
 	for _, s := range servers {
 		for _, d := range s.Disks {
 			if other, had := l.owners[d.Dir]; had && other != s.Address {
@@ -147,6 +148,8 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk, drained bool) Problem {
 		return New(DrainedDiskAway, f)
 	case d.Use == wire.DiskRemoved:
 		kind = DiskRemoved
+	case d.Needed > 0, l.lacksData && onlyCopies == 0 && d.State == "read-only": // such a disk has stopped serving the copies that other disks had, too
+		kind = NeededDiskBroken
 	case d.HoldsState && len(l.masters.Members) > 1: // a server that has its state open refuses disk.drain, disk.forget and disk.replace
 		kind = StateDiskBroken
 	case d.HoldsState:

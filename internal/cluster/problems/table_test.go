@@ -95,6 +95,8 @@ var faults = map[Kind]func(*store){
 	ServersDown:         func(s *store) { s.Servers[0].DownSince, s.Servers[1].DownSince, s.Servers[1].Address = 1, 1, "a:8081" },
 	OnlyStateDiskBroken: func(s *store) { s.Members = s.Members[:1]; withDisk(wire.Disk{State: "failed", HoldsState: true})(s) },
 	StateDiskBroken:     withDisk(wire.Disk{State: "failed", HoldsState: true, Volumes: 1}),
+	NeededDiskBroken:    withDisk(wire.Disk{State: "read-only", Volumes: 1, Needed: 1}),
+	PiecesLeaked:        withWarning(wire.StoreLeaked, "12 pieces"),
 	OnlyCopyDiskBroken:  withDisk(wire.Disk{State: "read-only", Volumes: 1}),
 	DiskBroken:          withDisk(wire.Disk{State: "failed", Volumes: 2, Computable: 2}),
 	DiskForeign:         withDisk(wire.Disk{State: "missing", Foreign: true}),

@@ -35,9 +35,10 @@ func (p problem) String() string {
 }
 
 // isAccepted reports whether the operator lives with a problem. The disks are small, a single machine stays open, and flags outlast
-// the command that changes their number.
+// the command that changes their number. Leaked pieces are too young for a fix.
 func (p problem) isAccepted() bool {
-	return p.Kind == problems.DiskFills || p.Kind == problems.LossStopsWrites || p.Kind == problems.Exposed || p.Kind == problems.SurviveFlag
+	return p.Kind == problems.DiskFills || p.Kind == problems.LossStopsWrites || p.Kind == problems.Exposed || p.Kind == problems.SurviveFlag ||
+		p.Kind == problems.PiecesLeaked
 }
 
 // status is what weed status -json prints, without the accepted problems.

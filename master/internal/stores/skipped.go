@@ -3,6 +3,7 @@ package stores
 import (
 	"fmt"
 	"hash/fnv"
+	"slices"
 	"time"
 
 	"weed/internal/blob"
@@ -70,4 +71,19 @@ func (c *Controller) unverified(all []wire.StoreStatus) (owing []wire.StoreStatu
 		c.skipped.since = time.Time{}
 	}
 	return owing
+}
+
+// leaked returns how many of the fragments with skipped keys no store needs. A store does not know the uploads and deletions of another
+// store, so the lowest count is taken.
+func (c *Controller) leaked() uint64 {
+	var counts []uint64
+	for _, u := range c.uses {
+		if u.Stripes != nil {
+			counts = append(counts, u.Stripes.Leaked)
+		}
+	}
+	if c.skipped.token == 0 || counts == nil {
+		return 0
+	}
+	return slices.Min(counts)
 }

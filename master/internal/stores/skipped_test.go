@@ -47,6 +47,11 @@ func TestSkippedKeysWarnUntilTheStoreIsVerified(t *testing.T) {
 	judged := &wire.StripeReport{Judged: report(&wire.StripeReport{Drops: true}, wire.StoreUnverified)}
 	report(judged)
 
+	leaky := old
+	leaky.Stripes = &wire.StripeReport{Judged: judged.Judged, Leaked: 1}
+	f.Report(&leaky)
+	f.warns(wire.StoreLeaked)
+
 	f.Controller = New(f.Term, f.book) // the store has not reported to the next leader yet
 	f.warns(wire.StoreUnverified)
 	report(judged)

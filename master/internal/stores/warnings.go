@@ -100,6 +100,8 @@ func (c *Controller) review() {
 	c.skipped.note(c.skippedToken(), c.term.Now())
 	if owing := c.unverified(all); len(owing) > 0 {
 		warn(warningOf(wire.StoreUnverified, owing))
+	} else if leaked := c.leaked(); leaked > 0 {
+		warn(wire.StoreWarning{Kind: wire.StoreLeaked, Subject: amount.Of(int(leaked), "piece")})
 	}
 	if siteTrouble != "" {
 		warn(wire.StoreWarning{Kind: wire.StoreSiteTrouble, Subject: siteTrouble})
