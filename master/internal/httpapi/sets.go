@@ -117,14 +117,18 @@ func (h statusRoutes) appendMissingColumn(away []CopyReport, id blob.VolumeID) [
 
 // addSet adds the columns of a set to their servers, and its data without parity to its collection.
 func (u *usage) addSet(f *plan.SetFacts) {
-	largest := &wire.VolumeInfo{}
+	typical := f.TypicalColumn()
 	for i := range f.Reports {
 		r := &f.Reports[i]
 		on := u.of(state.ServerID(r.Server))
 		on.Add(&r.VolumeInfo)
-		if r.Causes().Has(wire.ReadOnlyDisk) && r.Disk >= 0 && r.Disk < len(on.Disks) && f.HasEnoughIntact() {
+		if r.Causes().Has(wire.ReadOnlyDisk) && r.Disk >= 0 && r.Disk < len(on.Disks) {
 			on.Disks = slices.Clone(on.Disks) // they may be those of the topology
-			on.Disks[r.Disk].Computable++
+			if f.Needs(r) {
+				on.Disks[r.Disk].Needed++
+			} else {
+				on.Disks[r.Disk].Computable++
+			}
 		}
 	}
 	for position := range f.Set.Columns {
@@ -138,18 +142,15 @@ func (u *usage) addSet(f *plan.SetFacts) {
 		if f.IsVacuumDue(f.Set.Columns[position].Holder, info) {
 			u.vacuumBytes += info.SizeBytes
 		}
-		if info.SizeBytes > largest.SizeBytes {
-			largest = info
-		}
 	}
 	sum := u.Collections[f.Set.Collection]
 	for _, c := range f.Set.Columns[:f.Set.Scheme.Data] {
 		if !c.Ordinary {
-			sum.Add(largest)
+			sum.Add(typical)
 		}
 	}
 	u.Collections[f.Set.Collection] = sum
-	if largest.FileCount > 0 && max(f.Set.Scheme.Parity, f.Set.Placement.Copies()-1) < u.losses && !slices.Contains(u.Weaker, f.Set.Collection) && len(u.Weaker) < maxWeaker {
+	if typical.FileCount > 0 && max(f.Set.Scheme.Parity, f.Set.Placement.Copies()-1) < u.losses && !slices.Contains(u.Weaker, f.Set.Collection) && len(u.Weaker) < maxWeaker {
 		u.Weaker = append(u.Weaker, f.Set.Collection)
 	}
 }

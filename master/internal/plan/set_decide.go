@@ -231,6 +231,9 @@ func (d *setDecision) replace(position int) bool {
 		places = d.placesFor(position, true)
 	}
 	sources, positions := d.sources(nil)
+	if r := d.Recorded(position); b.Stuck != "" && c == damaged && d.Needs(r) {
+		b.Stuck = fmt.Sprintf("large objects depend on their pieces on %s, so keep that disk. Replace the other broken disks, or add a disk", holder.Address)
+	}
 	if positions < d.Set.Scheme.Data {
 		places, b.Stuck = nil, "too few of its disks are left: bring back the missing disks or servers"
 	}

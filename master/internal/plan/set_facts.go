@@ -207,9 +207,6 @@ func (f *SetFacts) isWhole(position int) bool {
 	return c == unlisted || c == intact && !hasGaps(f.Recorded(position))
 }
 
-// HasEnoughIntact reports whether all stripes can be read without the columns that are damaged or on broken disks.
-func (f *SetFacts) HasEnoughIntact() bool { return f.count(f.isWhole) >= f.Set.Scheme.Data }
-
 // mayBeRead is false for a column on a disk that has failed. Its server still reports it, in case some of it can be saved.
 func (f *SetFacts) mayBeRead(position int) bool {
 	r, disks := f.Recorded(position), f.holder(position).Disks

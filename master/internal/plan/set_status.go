@@ -66,7 +66,7 @@ func (u *future) countSet(f *SetFacts) {
 	if f.MustDissolve() || u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
 		u.account.Rewrite(f.DataBytes(), whole)
 	} else {
-		u.account.Keep(f.DataBytes(), garbage*uint64(f.Set.Scheme.Data)/uint64(max(len(whole), 1)), whole)
+		u.account.Keep(f.storedBytes(), garbage*uint64(f.Set.Scheme.Data)/uint64(max(len(whole), 1)), whole)
 	}
 }
 
@@ -145,7 +145,7 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 // Describe returns a set as erasure.status shows it, without what is being done.
 func (f *SetFacts) Describe() client.ErasureSet {
 	s := client.ErasureSet{VolumeID: uint32(f.First), Volumes: len(f.Set.Columns), Intact: f.count(f.isWhole), Collection: f.Set.Collection,
-		Size: f.DataBytes(), Scheme: f.Set.Scheme.String(), Replication: f.Set.Placement.String(), State: "closed", DissolveSeconds: f.dissolveSeconds()}
+		Size: f.storedBytes(), Scheme: f.Set.Scheme.String(), Replication: f.Set.Placement.String(), State: "closed", DissolveSeconds: f.dissolveSeconds()}
 	switch _, s.Margin = f.survives(); {
 	case f.MustDissolve():
 		s.State = "dissolving"
