@@ -227,3 +227,11 @@ func (d *Disk) Snapshot() (rollBack func()) {
 		d.must(errors.Join(os.Rename(saved, d.image), d.insert()))
 	}
 }
+
+// Abort has ext4 meet an error, after which it refuses all writes and still serves reads. The disk may be in use.
+func (d *Disk) Abort() {
+	d.must(unix.Syncfs(int(d.root.Fd())))
+	if err := syscall.Mount("", d.Dir, "", syscall.MS_REMOUNT, "errors=remount-ro,abort"); !errors.Is(err, syscall.EROFS) {
+		d.must(err)
+	}
+}
