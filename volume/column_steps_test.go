@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"errors"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -10,6 +11,7 @@ import (
 	"weed/internal/disk/vfs"
 	"weed/internal/wire"
 	"weed/storage"
+	"weed/storage/upkeep"
 )
 
 // columnStep runs a step for the first column of 2+1 to its end.
@@ -187,10 +189,22 @@ func TestColumnOnAFullDiskIsRepairedInPlace(t *testing.T) {
 
 func TestColumnOnAFullDiskLeavesASectorThatStaysBad(t *testing.T) {
 	s := newTestSet(t, 2, 1, 3)
-	s.disks[0].SetCapacity(64 << 20)
+	usage, _ := s.disks[0].Usage("/data")
+	s.disks[0].SetCapacity(usage.TotalBytes - usage.FreeBytes + 250_000) // for the fragment, but not for a vacuum
 	s.disks[0].Spoil(logOfColumn(0), 20_000, vfs.BadSector{Stays: true})
 	s.record()
+	eventually(t, "the repair is refused", func() bool { return errors.Is(s.nodes[0].columns.Repair(s.volume(0), 1), upkeep.ErrNotKept) })
+	s.disks[0].SetCapacity(64 << 20)
+	if err := s.nodes[0].columns.Repair(s.volume(0), 1); err != nil {
+		t.Fatal(err)
+	}
 	s.awaitFragment(s.stripes[0], 0)
+
+	s.spoil(s.stripes[1], 0)
+	before := s.volume(0).SizeBytes()
+	if s.awaitFragment(s.stripes[1], 0); s.volume(0).SizeBytes() != before {
+		t.Error("a sector that heals has cost space")
+	}
 }
 
 func TestColumnChecksAReportedFragment(t *testing.T) {
