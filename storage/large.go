@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
-	"sync"
 	"time"
 	"weak"
 
@@ -77,7 +76,7 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 }
 
 // Open finds a needle and leaves its data where it is. Before it returns, the data's checksum has been
-// verified: by this call, or by one less than verifiedFor ago since when nobody has written to the file.
+// verified: by this call, or by one less than verifiedFor ago since when the file has only had our own appends.
 // To check a large blob costs half as much as sending it, or more, so a blob that is asked for again and again, and comes
 // from the page cache, is read for its checksum only now and then.
 //
@@ -112,7 +111,7 @@ const (
 // coldExtent returns where the record of a key is stored. The length is 0 if there is no record, or if it was read a moment ago.
 func (c *content) coldExtent(key blob.Key, version Version, now time.Time) (offset, length int64) {
 	offset, size, ok := c.find(key)
-	if !ok || c.verified.isRecent(uint32(offset/record.Alignment), now) {
+	if _, isRecent := c.verified.lookup(uint32(offset/record.Alignment), now); !ok || isRecent {
 		return 0, 0
 	}
 	return offset, record.HeaderSize + int64(size) + record.TrailerLength(version)
@@ -159,8 +158,9 @@ func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, 
 // verify checks the data's checksum unless that was done lately, and leaves the plain form in b.
 func (v *Volume) verify(b *Blob, place uint32) error {
 	now := v.cfg.Now()
-	written, known := v.writtenAt(b.content)
-	if crc, ok := b.content.verified.lookup(place, written, now); known && ok && record.ChecksumMatches(b.Checksum, crc) {
+	b.content.verified.neededUntilNs.Store(now.Add(verifiedFor).UnixNano())
+	era := v.noticeWrites(b.content)
+	if crc, ok := b.content.verified.lookup(place, now); ok && record.ChecksumMatches(b.Checksum, crc) {
 		b.Checksum = crc
 		return nil
 	}
@@ -174,23 +174,8 @@ func (v *Volume) verify(b *Blob, place uint32) error {
 		return &CorruptError{Path: b.content.dat.Name(), Offset: int64(place) * record.Alignment, Reason: record.ErrChecksum.Error()}
 	}
 	b.Checksum = crc
-	b.content.verified.add(place, verifiedEntry{crc, written, now})
+	b.content.verified.add(place, era, verifiedEntry{crc, now})
 	return nil
-}
-
-// writtenAt returns when a log was last written. It asks the open file where it can: that is cheaper, and the name is gone after a move.
-func (v *Volume) writtenAt(c *content) (at time.Time, known bool) {
-	var info fs.FileInfo
-	var err error
-	if open, ok := onDisk(c.dat).(vfs.Descriptor); ok {
-		info, err = open.Stat()
-	} else {
-		info, err = v.fs.Stat(v.base + ".dat")
-	}
-	if err != nil {
-		return at, false
-	}
-	return info.ModTime(), true
 }
 
 // closedError gives reads that meet a closed volume their kind.
@@ -199,53 +184,4 @@ func (v *Volume) closedError(err error) error {
 		return fmt.Errorf("volume %d: %w", v.id, ErrClosed)
 	}
 	return err
-}
-
-const (
-	verifiedFor   = time.Minute
-	verifiedLimit = 1024 // blobs remembered per volume
-)
-
-// verifiedSet remembers which large blobs were verified lately. An entry counts while the file is as it was
-// then: a log's bytes never change by our hand, but a write by anybody else, or a restored file, shows in the
-// time of its last write. And it counts not for long, since a page that leaves the cache may come back
-// from the disk damaged. The zero value is ready.
-type verifiedSet struct {
-	mu      sync.Mutex // guards entries
-	entries map[uint32]verifiedEntry
-}
-
-type verifiedEntry struct {
-	crc     uint32
-	written time.Time // the file's last write, looked up before the check
-	at      time.Time // of the check
-}
-
-func (s *verifiedSet) lookup(place uint32, written, now time.Time) (crc uint32, ok bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e, ok := s.entries[place]
-	return e.crc, ok && e.written.Equal(written) && now.Sub(e.at) < verifiedFor
-}
-
-func (s *verifiedSet) isRecent(place uint32, now time.Time) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	e, ok := s.entries[place]
-	return ok && now.Sub(e.at) < verifiedFor
-}
-
-func (s *verifiedSet) add(place uint32, e verifiedEntry) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.entries == nil {
-		s.entries = map[uint32]verifiedEntry{}
-	}
-	if len(s.entries) >= verifiedLimit {
-		for place := range s.entries { // any will do
-			delete(s.entries, place)
-			break
-		}
-	}
-	s.entries[place] = e
 }

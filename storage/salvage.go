@@ -224,7 +224,7 @@ func (l *Log) ForgetMarks(of *Snapshot, end int64) error {
 // retryAppend runs a write at the end of the log. Nothing can be appended to a bad page, not even the tombstones of its blobs. So that page
 // is then written whole, with its records marked as lost. The other copies repair them afterwards.
 func (l *Log) retryAppend(write func() error) error {
-	err := write()
+	err := l.v.keepVerified(write)
 	if err == nil || !vfs.IsUnreadable(err) || l.end%vfs.PageBytes == 0 || !vfs.IsBadPage(l.v.dat(), l.end) {
 		return err
 	}
