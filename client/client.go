@@ -29,6 +29,7 @@ type Config struct {
 	// DataCenter is where the client runs. Reads try the copies there first, and Assign prefers volumes that have a copy there.
 	DataCenter string
 	// UsePublicURLs makes the client reach volume servers at their public URLs, as from outside the cluster's network.
+	// Such a URL may have a scheme and a path. With https, its certificate is checked by TLS, or else by the system's authorities.
 	UsePublicURLs bool
 	// MaxConnsPerHost bounds the connections to one server, busy ones and idle ones; a call that needs one
 	// more waits for it. An open Download holds one. Default 256.

@@ -289,7 +289,7 @@ func TestRedirectsEnd(t *testing.T) {
 		http.Redirect(w, r, r.URL.Path, 301)
 	})
 	elsewhere := serve(t, func(w http.ResponseWriter, r *http.Request) {
-		http.Redirect(w, r, "https://example.invalid/x", 301)
+		http.Redirect(w, r, "ftp://example.invalid/x", 301)
 	})
 	for _, addr := range []string{loop, elsewhere} {
 		m := &fakeMaster{}

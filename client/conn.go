@@ -147,9 +147,10 @@ func (cn *conn) appendHead(o *outgoing) []byte {
 	b := cn.out[:0]
 	b = append(b, o.method...)
 	b = append(b, ' ')
+	b = append(b, cn.host.prefix...)
 	b = append(b, o.path...)
 	b = append(b, " HTTP/1.1\r\nHost: "...)
-	b = append(b, o.host...)
+	b = append(b, cn.host.authority...)
 	b = append(b, "\r\nUser-Agent: "+wire.UserAgent+"\r\n"...)
 	if o.mime != "" {
 		b = appendField(b, "Content-Type", o.mime)

@@ -8,7 +8,6 @@ import (
 	"mime"
 	"net/http"
 	"net/http/httputil"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -173,10 +172,10 @@ func (c *Client) get(ctx context.Context, host, fid, query string, header []Fiel
 		case http.StatusOK, http.StatusPartialContent, http.StatusNotModified:
 			return cn, o, nil
 		case http.StatusMovedPermanently, http.StatusFound, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-			to := string(cn.head.Peek(fasthttp.HeaderLocation))
+			from, to := &cn.host.endpoint, string(cn.head.Peek(fasthttp.HeaderLocation))
 			_, err := cn.appendBody(nil, o.method, 64<<10)
 			cn.finish(err == nil)
-			if o.host, o.path, err = target(o, to); err != nil {
+			if err = c.follow(o, from, to); err != nil {
 				return nil, nil, err
 			}
 		default:
@@ -184,20 +183,6 @@ func (c *Client) get(ctx context.Context, host, fid, query string, header []Fiel
 		}
 	}
 	return nil, nil, fmt.Errorf("%w: more than %d redirects", ErrUnavailable, maxRedirects)
-}
-
-// target resolves the Location of a redirect.
-func target(o *outgoing, location string) (host, path string, err error) {
-	base := url.URL{Scheme: "http", Host: o.host, Path: "/"}
-	u, err := base.Parse(location)
-	if err != nil || location == "" || u.Scheme != "http" || u.Host == "" {
-		return "", "", fmt.Errorf("%w: %s redirects to %.200q", ErrUnavailable, o.host, location)
-	}
-	host = u.Host
-	if u.Port() == "" {
-		host += ":80"
-	}
-	return host, u.RequestURI(), nil
 }
 
 func (c *Client) newDownload(ctx context.Context, cn *conn, o *outgoing, fid string, bytesOnly bool) (*Download, error) {

@@ -193,7 +193,7 @@ func (c *Client) blobKey(host string) hostKey { return hostKey{host, c.cfg.Trust
 
 // exchange is start without a watch.
 func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
-	if err := o.check(); err != nil {
+	if err := cmp.Or(o.check(), c.checkHost(o)); err != nil {
 		return nil, err
 	}
 	if err := ctx.Err(); err != nil {
@@ -267,7 +267,7 @@ func (o *outgoing) check() error {
 	if !strings.HasPrefix(o.path, "/") || hasAny(o.path, func(c byte) bool { return c <= ' ' || c == 0x7f }) {
 		return invalid("request path %.100q", o.path)
 	}
-	if o.host == "" || hasAny(o.host, func(c byte) bool { return c <= ' ' || c == 0x7f || c == '/' }) {
+	if o.host == "" || hasAny(o.host, func(c byte) bool { return c <= ' ' || c == 0x7f }) {
 		return invalid("server address %.100q", o.host)
 	}
 	if hasAny(o.mime, isControl) {

@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weed/internal/security/trust"
 	"weed/internal/task/pause"
 )
 
@@ -30,7 +29,7 @@ type hostKey struct {
 
 // host is one server's share of the pool.
 type host struct {
-	addr     string
+	endpoint
 	slots    chan struct{} // one per connection that is busy and not detached; its capacity is the bound
 	detached atomic.Int32  // open downloads
 
@@ -76,7 +75,7 @@ func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, e
 		}
 		cn.nc.Close()
 	}
-	nc, err := p.dial(ctx, to)
+	nc, err := p.dial(ctx, &h.endpoint)
 	if err != nil {
 		<-h.slots
 		h.unuse()
@@ -106,16 +105,6 @@ func (cn *conn) narrow() {
 	}
 }
 
-func (p *pool) dial(ctx context.Context, to hostKey) (net.Conn, error) {
-	switch {
-	case to.blob:
-		return p.cfg.Trust.DialForBlobs(ctx, &p.dialer, to.addr)
-	case p.cfg.Trust == nil && p.cfg.TLS != nil:
-		return (&tls.Dialer{NetDialer: &p.dialer, Config: p.cfg.TLS}).DialContext(ctx, "tcp", to.addr)
-	}
-	return p.cfg.Trust.Dial(ctx, &p.dialer, to.addr, trust.HTTP)
-}
-
 func (p *pool) use(to hostKey) (*host, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -124,10 +113,11 @@ func (p *pool) use(to hostKey) (*host, error) {
 	}
 	h := p.hosts[to]
 	if h == nil {
-		if _, _, err := net.SplitHostPort(to.addr); err != nil {
-			return nil, invalid("server address %.100q is not host:port", to.addr)
+		at, err := p.endpointOf(to)
+		if err != nil {
+			return nil, err
 		}
-		h = &host{addr: to.addr, slots: make(chan struct{}, p.cfg.MaxConnsPerHost)}
+		h = &host{endpoint: at, slots: make(chan struct{}, p.cfg.MaxConnsPerHost)}
 		p.hosts[to] = h
 	}
 	h.mu.Lock()

@@ -70,11 +70,15 @@ func (c *Client) probe(to hostKey) <-chan singleflight.Result {
 	return c.silent.probes.DoChan(to.addr, func() (any, error) {
 		ctx, cancel := pause.WithTimeout(c.root, probeTimeout)
 		defer cancel()
-		nc, err := c.pool.dial(ctx, to)
+		at, err := c.pool.endpointOf(to)
+		if err != nil {
+			return false, err
+		}
+		nc, err := c.pool.dial(ctx, &at)
 		if err == nil {
 			defer nc.Close()
 			defer context.AfterFunc(ctx, func() { nc.Close() })()
-			if _, err = nc.Write([]byte("GET /healthz HTTP/1.1\r\nHost: " + to.addr + "\r\nConnection: close\r\n\r\n")); err == nil {
+			if _, err = nc.Write([]byte("GET " + at.prefix + "/healthz HTTP/1.1\r\nHost: " + at.authority + "\r\nConnection: close\r\n\r\n")); err == nil {
 				_, err = nc.Read(make([]byte, 512))
 			}
 		}

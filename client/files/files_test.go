@@ -252,3 +252,17 @@ func FuzzSafeName(f *testing.F) {
 		}
 	})
 }
+
+func TestUploadToAServerWithLittleMemory(t *testing.T) {
+	s, c := newStore(t)
+	s.OnWrite = func(_ string, b clienttest.Blob) int {
+		if len(b.Content) > 16<<20 {
+			return 413
+		}
+		return 0
+	}
+	name := testfiles.Write(t, filepath.Join(t.TempDir(), "film"), make([]byte, 40<<20))
+	if _, err := Upload(bg, c, UploadConfig{Files: []string{name}, MaxMB: 32}); err != nil || len(s.Blobs()) != 4 {
+		t.Errorf("%d blobs, want three chunks and their manifest: %v", len(s.Blobs()), err)
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"weed/client"
+	"weed/internal/cluster/address"
 	"weed/internal/http/upload"
 	"weed/internal/wire"
 )
@@ -23,6 +24,7 @@ type UploadConfig struct {
 	Dir     string   // a directory whose regular files are taken too, with all below; "" is none
 	Include string   // pattern of filepath.Match for the base names below Dir, "" is all
 	// MaxMB is the size in MiB above which a file is cut into chunks of that size; 0 never cuts.
+	// If a server refuses that size, chunks of 16 MiB are tried.
 	MaxMB int
 
 	Collection  string
@@ -95,6 +97,9 @@ func (cfg *UploadConfig) assign() client.AssignOptions {
 	return client.AssignOptions{Collection: cfg.Collection, Replication: cfg.Replication, TTL: cfg.TTL, DataCenter: cfg.DataCenter}
 }
 
+// safeChunkBytes is what a volume server takes by default, however little memory it has.
+const safeChunkBytes = 16 << 20
+
 func uploadFile(ctx context.Context, c *client.Client, cfg *UploadConfig, path string, r *Uploaded) (err error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -120,10 +125,14 @@ func uploadFile(ctx context.Context, c *client.Client, cfg *UploadConfig, path s
 		b.Reader, b.Size = io.NewSectionReader(f, 0, r.Size), r.Size
 		s, err = c.Submit(ctx, cfg.assign(), &b)
 	}
+	if errors.Is(err, client.ErrTooLarge) && min(int64(cfg.MaxMB)<<20, r.Size) > safeChunkBytes {
+		b.Reader, b.Size = nil, 0
+		s, err = uploadChunks(ctx, c, cfg, f, r.Size, safeChunkBytes, b)
+	}
 	if err != nil {
 		return err
 	}
-	r.FID, r.FileURL = s.FID, cmp.Or(s.PublicURL, s.URL)+"/"+s.FID
+	r.FID, r.FileURL = s.FID, address.Base("", cmp.Or(s.PublicURL, s.URL))+"/"+s.FID
 	return nil
 }
 

@@ -1,5 +1,6 @@
 // Package address tells which server people mean by a host:port. Servers are known by one address each, and people type
 // others that lead to the same place: localhost:8080 for 127.0.0.1:8080, or the other way round.
+// It also reads the public addresses of volume servers, and builds URLs from them.
 package address
 
 import (
