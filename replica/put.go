@@ -27,13 +27,20 @@ import (
 // Errors: ErrCookie, ErrReadOnly (with the cause), ErrFull, ErrNoSpace, ErrTooLarge, ErrClosed, or the disk's. After any of
 // them the needle is not readable, neither now nor after a restart, and a needle that it would have replaced still is. With
 // several copies also replication.ErrNotPrimary, ErrCopies, ErrUnsettled, which say the same, and ErrOutcomeUnknown.
-func (v *Volume) Put(n *storage.Needle) error { return v.put(n, false) }
+func (v *Volume) Put(n *storage.Needle) error { return v.PutWith(n, PutOptions{}) }
 
 // PutDurable is Put with a sync of all copies, whatever their policy.
-func (v *Volume) PutDurable(n *storage.Needle) error { return v.put(n, true) }
+func (v *Volume) PutDurable(n *storage.Needle) error { return v.PutWith(n, PutOptions{Durable: true}) }
 
-func (v *Volume) put(n *storage.Needle, durable bool) error {
-	if err := v.CheckPut(); err != nil {
+// PutOptions say how a needle is put.
+type PutOptions struct {
+	Durable bool // see PutDurable
+	Begun   bool // see storage.Change
+}
+
+// PutWith is Put with options.
+func (v *Volume) PutWith(n *storage.Needle, opts PutOptions) error {
+	if err := v.CheckPutOf(n.Key, opts.Begun); err != nil {
 		return err
 	}
 	op := operations.Get().(*operation)
@@ -41,7 +48,7 @@ func (v *Volume) put(n *storage.Needle, durable bool) error {
 	if err := v.PreparePut(&op.Change, n); err != nil {
 		return err
 	}
-	op.durable = durable
+	op.durable, op.Begun = opts.Durable, opts.Begun
 	return v.do(op)
 }
 

@@ -1,8 +1,6 @@
 package storage
 
 import (
-	"fmt"
-
 	"weed/storage/record"
 )
 
@@ -16,7 +14,7 @@ func (l *Log) admit(c *Change, end int64, noPuts error) error {
 		}
 		againstDisk = (*Log).admitFragment
 	}
-	if err := l.v.denies(c.Delete || c.isRepair); err != nil {
+	if err := l.v.denies(c.Delete || c.isRepair); err != nil && !l.v.hasHeadroom() { // admitSize decides on a volume that is only full
 		return err
 	}
 	if noPuts != nil && !c.Delete {
@@ -37,10 +35,7 @@ func (l *Log) admit(c *Change, end int64, noPuts error) error {
 	} else if err := againstDisk(l, c); err != nil {
 		return err
 	}
-	if end+c.rec.Length > MaxVolumeSizeBytes || !c.Delete && !c.isRepair && l.v.readOnly.overflows(end) {
-		return fmt.Errorf("volume %d: %w", l.v.id, ErrFull)
-	}
-	return nil
+	return l.admitSize(c, end)
 }
 
 // admitAgainstDisk compares a change with the needle that the index knows under its key.

@@ -12,6 +12,7 @@ import (
 type Change struct {
 	Needle *Needle
 	Delete bool
+	Begun  bool  // the upload began while the volume took new keys: see Volume.WasOpen
 	Size   int64 // content length in bytes of what a delete removes; set by Log.Append
 	Err    error // why Log.Append has refused it
 	// Mate says that Err follows from another change of the same batch. If that one is taken back, it is no reason any more.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 
 	"weed/storage/record"
 )
@@ -17,6 +18,8 @@ var (
 	// ErrFull: the log has reached the Store's size limit, or the needle would end beyond what a volume can
 	// address (32 GiB).
 	ErrFull = errors.New("volume is full")
+	// ErrNoHeadroom is ErrFull for a put that a full volume would take, if that left space for its deletes and its vacuum.
+	ErrNoHeadroom = fmt.Errorf("%w, and needs its remaining space for deletes and its vacuum", ErrFull)
 	// ErrNoSpace: the disk has no room left.
 	ErrNoSpace = record.ErrNoSpace
 	// ErrWait: nothing is taken now, but will be soon.

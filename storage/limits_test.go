@@ -16,7 +16,7 @@ import (
 	"weed/storage/record"
 )
 
-// TestFull fills a volume up to the last byte that offsets can address.
+// TestFull fills a volume up to the last byte that offsets can address. The last bytes are for its deletes.
 func TestFull(t *testing.T) {
 	const room = 4096
 	disk := vfs.NewMem()
@@ -47,13 +47,14 @@ func TestFull(t *testing.T) {
 		t.Fatalf("put of more than fits: %v", err)
 	}
 	mustPut(t, v, 3, payload(3, 3000))
-	left := MaxVolumeSizeBytes - v.Status().SizeBytes
+	forPuts := MaxVolumeSizeBytes - 3*record.LengthOf(Version3, 0)
+	left := forPuts - v.Status().SizeBytes
 	exact := int(left) - 16 - 4 - 1 - 12 - 1 // header, data size, flags, trailer, and a byte of padding
 	if err := v.Put(&Needle{Key: 4, Cookie: testCookie, Data: payload(4, exact+1)}); !errors.Is(err, ErrFull) {
 		t.Fatalf("put of a byte more than fits: %v", err)
 	}
 	mustPut(t, v, 4, payload(4, exact))
-	if got := v.Status().SizeBytes; got != MaxVolumeSizeBytes {
+	if got := v.Status().SizeBytes; got != forPuts {
 		t.Fatalf("%d bytes", got)
 	}
 	for key := range blob.Key(3) {
@@ -61,8 +62,8 @@ func TestFull(t *testing.T) {
 			t.Errorf("put into a full volume: %v", err)
 		}
 	}
-	if _, err := v.Delete(1, testCookie); !errors.Is(err, ErrFull) {
-		t.Errorf("delete in a full volume: %v", err)
+	if err := v.Put(&Needle{Key: 1, Cookie: testCookie}); !errors.Is(err, ErrNoHeadroom) {
+		t.Errorf("replacement in a full volume: %v", err)
 	}
 	if cause := v.Status().ReadOnly; cause != 0 {
 		t.Errorf("a full volume is %v", cause)
@@ -73,6 +74,9 @@ func TestFull(t *testing.T) {
 		}
 		closeStore(t, s)
 		s, v = openTestVolume(t, disk, Config{})
+	}
+	for _, key := range []blob.Key{1, 3, 4} {
+		mustDelete(t, v, key)
 	}
 	closeStore(t, s)
 

@@ -60,7 +60,7 @@ type causes struct {
 	sizeBytes  *atomic.Int64 // of the log
 	limitBytes *atomic.Int64 // 0 for none
 	disk       *allowance
-	// shardedBytes of the log are not here, and don't make it full. So the blobs of a coded volume can be overwritten.
+	// shardedBytes of the log are not here, and don't make it full.
 	shardedBytes atomic.Int64
 	// filledAtNs is when a put brought the log to the limit, in unix nanoseconds; 0 if none did in this process,
 	// or the limit is not reached.
@@ -108,17 +108,17 @@ func (c *causes) noteFilled(now func() time.Time) {
 	}
 }
 
-// inGrace tells whether the volume has become full just now.
-func (c *causes) inGrace(now time.Time) bool {
+// filledWithin reports whether the volume became full less than d ago.
+func (c *causes) filledWithin(now time.Time, d time.Duration) bool {
 	at := c.filledAtNs.Load()
 	since := now.UnixNano() - at
-	return at != 0 && since >= 0 && since < int64(fullGrace)
+	return at != 0 && since >= 0 && since < int64(d)
 }
 
 // overshootShare is the inverse of the part by which a volume may exceed its share of the disk, for the fids that are on their way.
 const overshootShare = 8
 
-// overflows reports whether a log of this length takes no put even in its grace. A small disk gets many volumes' worth of blobs in
+// overflows reports whether a log of this length takes no new key even in its grace. A small disk gets many volumes' worth of blobs in
 // two seconds, and its reserve would then hold no copy of this volume.
 func (c *causes) overflows(length int64) bool {
 	if c.disk == nil {
@@ -151,10 +151,10 @@ func (c ReadOnlyCause) deny() error {
 	return fmt.Errorf("%w: %s", ErrReadOnly, c)
 }
 
-// ReadOnly returns why the volume is to be given no puts. A full one still takes them for a moment.
+// ReadOnly returns why the volume is to be given no puts. A full volume still takes some: see CheckPutOf.
 func (v *Volume) ReadOnly() ReadOnlyCause { return v.readOnly.load() }
 
-// CheckPut returns the error with which a put would be refused at this moment, nil if the volume takes puts:
+// CheckPut returns the error with which a new key would be refused at this moment, nil if the volume takes puts:
 // ErrReadOnly with the causes, also ErrNoSpace or ErrFull where that is the only one.
 func (v *Volume) CheckPut() error { return v.denies(false) }
 
@@ -164,7 +164,7 @@ func (v *Volume) denies(isDelete bool) error {
 	switch {
 	case isDelete:
 		cause &^= causesOfPuts
-	case cause == CauseFull && v.readOnly.inGrace(v.cfg.Now()):
+	case cause == CauseFull && v.readOnly.filledWithin(v.cfg.Now(), fullGrace):
 		cause = 0
 	}
 	if cause == 0 {

@@ -12,7 +12,7 @@ import (
 	"weed/storage/record"
 )
 
-// TestSizeLimit: a volume at the limit refuses puts, overwrites too, and takes deletes; also right after a
+// TestSizeLimit: a volume at the limit refuses new keys, and takes deletes; also right after a
 // restart; and a higher limit opens it again.
 func TestSizeLimit(t *testing.T) {
 	disk, clock := vfs.NewMem(), newFakeClock()
@@ -36,7 +36,7 @@ func TestSizeLimit(t *testing.T) {
 	clock.advance(fullGrace)
 	for range 2 { // the second time with a clock that has gone back
 		for key := range blob.Key(3) {
-			err := v.Put(&Needle{Key: 1 + key, Cookie: testCookie, Data: []byte("x")})
+			err := v.Put(&Needle{Key: 11 + key, Cookie: testCookie, Data: []byte("x")})
 			if !errors.Is(err, ErrFull) || !errors.Is(err, ErrReadOnly) || !errors.Is(v.CheckPut(), ErrFull) {
 				t.Fatalf("put into a full volume: %v, %v", err, v.CheckPut())
 			}
@@ -61,7 +61,7 @@ func TestSizeLimit(t *testing.T) {
 	mustPut(t, v, 4, payload(3, 100))
 	mustPut(t, v, 4, nil)
 	clock.advance(fullGrace)
-	if err := v.Put(&Needle{Key: 4, Cookie: testCookie}); !errors.Is(err, ErrFull) {
+	if err := v.Put(&Needle{Key: 5, Cookie: testCookie}); !errors.Is(err, ErrFull) {
 		t.Errorf("put into a volume that is full again: %v", err)
 	}
 	setLimit(0)

@@ -18,7 +18,7 @@ import (
 type Config struct {
 	Bind       string // host:port to listen on
 	URL        string // host:port at which others reach the server; Bind by default
-	PublicURL  string // host:port that clients are sent to; URL by default
+	PublicURL  string // [scheme://]host[:port][/path] that clients are sent to; URL by default
 	Dirs       []storage.Directory
 	Masters    []string // host:port of each master
 	DataCenter string   // "DefaultDataCenter"

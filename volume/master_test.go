@@ -1,6 +1,7 @@
 package volume
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -83,7 +84,7 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer := map[string]any{"volumeId": id}
 		list := []map[string]string{}
 		for _, h := range holders {
-			list = append(list, map[string]string{"url": h, "publicUrl": h})
+			list = append(list, map[string]string{"url": h, "publicUrl": cmp.Or(publicAddresses[h], h)})
 		}
 		answer["locations"] = list
 		_ = json.NewEncoder(w).Encode(answer)

@@ -8,14 +8,12 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"github.com/klauspost/compress/gzip"
 
 	"weed/storage"
-	"weed/volume/internal/blobapi"
 )
 
 // deflate returns the gzip form of text.
@@ -237,36 +235,15 @@ func TestCompressionOfWhatComesPlain(t *testing.T) {
 	}
 }
 
-// Content of any length is stored and read alike; compressed content takes bounded memory meanwhile.
-func TestCompressionOfLargeContent(t *testing.T) {
-	t.Parallel()
-	n := start(t, func(c *Config) {
-		c.FileSizeLimitBytes, c.UploadBudgetBytes = 2*blobapi.MaxCompressBytes, 4*blobapi.MaxCompressBytes
-	})
-	for _, c := range []struct {
-		size int
-		want string
-	}{{blobapi.MaxPooledGzip + 1, "gzip"}, {blobapi.MaxCompressBytes + 1, ""}} {
-		text := strings.Repeat("0123456789abcdef", c.size/16+1)[:c.size]
+// A range of compressed content costs as much as all content before it.
+func TestLargeContentIsNotCompressed(t *testing.T) {
+	n := start(t, nil)
+	for size, want := range map[int]string{256 << 10: "gzip", 256<<10 + 1: ""} {
+		text := strings.Repeat("0123456789abcdef", size/16+1)[:size]
 		n.upload(fid, "a.txt", text).want(201)
-		n.do("HEAD", fid, "", "Accept-Encoding", "gzip").want(200).has("Content-Encoding", c.want)
-		n.get(fid, "Range", "bytes=-5").want(206).is(text[c.size-5:])
+		n.do("HEAD", fid, "", "Accept-Encoding", "gzip").want(200).has("Content-Encoding", want)
+		n.get(fid, "Range", "bytes=-5").want(206).is(text[size-5:])
 	}
-	var uploads sync.WaitGroup
-	text := strings.Repeat("0123456789abcdef", 1<<20)
-	for i := range 5 { // together more than may be compressed at a time
-		uploads.Go(func() {
-			a, err := n.try("PUT", fmt.Sprintf("/3,%02x637037d6.txt", i+16), strings.NewReader(text), "Content-Type", "text/plain")
-			if err != nil || a.StatusCode != 201 {
-				t.Errorf("%+v %v", a, err)
-			}
-		})
-	}
-	uploads.Wait()
-	if !n.deflating.TryAcquire(blobapi.DeflatingBytes) {
-		t.Error("memory for compressed content is not given back")
-	}
-	n.get("/3,14637037d6").want(200).is(text)
 }
 
 func TestPairs(t *testing.T) {

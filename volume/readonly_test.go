@@ -20,7 +20,7 @@ func limited(bytes uint64) func(wire.Heartbeat) (wire.HeartbeatReply, int) {
 	}
 }
 
-// TestFullVolume: at the master's size limit puts are refused, overwrites too, deletes go on, and the reason
+// TestFullVolume: at the master's size limit new keys are refused, replacements and deletes go on, and the reason
 // stands wherever one looks; also without a master, and from the first request after a restart on.
 func TestFullVolume(t *testing.T) {
 	disk, dir := vfs.NewMem(), []storage.Directory{{Path: "/data", MaxVolumes: 7}}
@@ -40,17 +40,18 @@ func TestFullVolume(t *testing.T) {
 	}
 	master.Close()
 	n.put("/3,04637037d6", "assigned before the master knew")
-	eventually(t, "a full volume takes no puts", func() bool { return n.do("PUT", "/3,04637037d6", "x").StatusCode == 503 })
+	n.awaitFull()
 	for range 2 {
-		for _, path := range []string{fid, "/3,03637037d6"} {
+		for _, path := range []string{fid + "_9", "/3,03637037d6"} {
 			for _, method := range []string{"PUT", "POST"} {
 				if a := n.do(method, path, "x").want(503).says("the volume is full"); a.Header.Get("Retry-After") == "" {
 					t.Error("no Retry-After")
 				}
 			}
 		}
-		n.upload(fid, "a.txt", "x").want(503)
-		n.get(fid).want(200).is(noise(5000, 1))
+		n.upload(fid, "a.txt", n.addr).want(201)
+		n.do("PUT", "/3,01637037d7", "another cookie").want(403)
+		n.get(fid).want(200).is(n.addr)
 		n.get("/status").want(200).says(`"ReadOnly":true,"ReadOnlyReason":"full"`)
 		n.get("/metrics").want(200).says(`weed_volume_volumes{state="readonly"} 1`)
 		n.stop()
@@ -67,13 +68,13 @@ func TestFullVolume(t *testing.T) {
 	n.do("PUT", fid, "x").want(503).says("marked by the operator, full")
 	n.do("DELETE", fid, "").want(503).says("marked by the operator")
 	mark(false).says(`"ReadOnly":true,"ReadOnlyReason":"full"`)
-	n.do("PUT", fid, "x").want(503).says("full")
+	n.do("PUT", fid+"_9", "x").want(503).says("full")
 	n.stop()
 
 	again := newFakeMaster(t)
 	again.answer(limited(1 << 30))
 	n = run(t, func(c *Config) { c.FS, c.Dirs, c.Masters = disk, dir, []string{again.addr()} })
-	eventually(t, "a higher limit opens it", func() bool { return n.do("PUT", fid, "x").StatusCode == 201 })
+	eventually(t, "a higher limit opens it", func() bool { return n.do("PUT", fid+"_9", "x").StatusCode == 201 })
 }
 
 // TestRefusalsComeAfterTheMasterKnows: whoever is refused and asks the master at once is not sent here again.

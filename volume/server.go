@@ -52,9 +52,8 @@ type Server struct {
 	metrics   *metrics
 
 	// Limits on the memory of all requests together.
-	budget    *httpx.Budget
-	deflating *semaphore.Weighted // bytes of content whose compressed form is in memory
-	images    *imaging.Workers
+	budget *httpx.Budget
+	images *imaging.Workers
 
 	disks        atomic.Pointer[disks.Manager] // of the store that is open
 	beat         *heartbeat.Reporter
@@ -84,7 +83,6 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{cfg: cfg, pin: cmp.Or(cfg.Guard.Store(), new(clusterid.Pin)), ready: make(chan struct{})}
 	s.budget = httpx.NewBudget(max(cfg.UploadBudgetBytes, cfg.FileSizeLimitBytes+blobapi.FormOverheadBytes), 0)
-	s.deflating = semaphore.NewWeighted(blobapi.DeflatingBytes)
 	s.images = imaging.NewWorkers()
 	s.metrics = newMetrics(s)
 	// A reader may pause for hours. Each reader holds one download at most, in place of a file, so MaxConns bounds the downloads.
@@ -146,7 +144,7 @@ func (s *Server) assemble() {
 	}
 	s.blobs = blobapi.New(blobapi.Config{
 		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, Proxy: proxy, FixOrientation: cfg.FixOrientation,
-		Budget: s.budget, Deflating: s.deflating, Images: s.images,
+		Budget: s.budget, Images: s.images,
 		CodedBuffers: semaphore.NewWeighted(cfg.UploadBudgetBytes / 4 / blobapi.CodedBufferBytes),
 	}, s.node, s.beat, healer, &s.metrics.Counters)
 	s.pages = adminapi.Pages(adminapi.Config{

@@ -77,7 +77,7 @@ const (
 	// HeaderForwarded marks a request that another master has passed on. It is not passed on again: two masters that take
 	// each other for the leader would never end.
 	HeaderForwarded = "Weed-Forwarded"
-	// HeaderPassedOn marks a write that another volume server has passed on to the primary.
+	// HeaderPassedOn marks a write that another volume server has passed on to the primary. Its value is the age of the request in ms.
 	HeaderPassedOn = "Weed-Passed-On"
 	// HeaderCaller names the client whose request a server passes on, escaped as in a query.
 	HeaderCaller = "Weed-Caller"
@@ -188,6 +188,8 @@ type ReplicationStatus struct {
 	Learners   map[string]int64 `json:"learners,omitempty"` // of a primary: bytes that servers have that are being added
 	// Followed says that the log has been aligned with a primary's log, so it has no blobs of its own.
 	Followed bool `json:"followed,omitempty"`
+	// NoSpace says that the copy's disk takes no blobs. Releases up to 0.7.0 do not send it.
+	NoSpace bool `json:"noSpace,omitempty"`
 }
 
 // Heartbeat is what a volume server tells its master every pulse.
@@ -265,7 +267,7 @@ type Disk struct {
 	SpareBytes uint64 `json:"spareBytes"`
 	// Damaged counts the volumes there with damage that is known and not mended. Damage in deleted blobs does not count.
 	Damaged int `json:"damaged,omitempty"`
-	// NeedsVacuum is a volume there whose deleted blobs have damage that no copy can repair.
+	// NeedsVacuum is a volume there whose deleted blobs have damage that no copy can repair, or whose log is near 32 GiB.
 	NeedsVacuum uint32 `json:"needsVacuum,omitempty"`
 	// BadSectors counts the pages of volumes and shards that the disk has failed to read, in all its life.
 	BadSectors uint64 `json:"badSectors,omitempty"`
@@ -397,6 +399,8 @@ type ServerIdentity struct {
 type KnownCommands struct {
 	Store clusterid.Line `json:"store,omitempty"` // of the master; releases up to 0.7.0 send none
 	Kinds int            `json:"kinds"`
+	// Schemes says that the master can redirect to a public address that has a scheme, unlike releases up to 0.7.0.
+	Schemes bool `json:"schemes,omitempty"`
 }
 
 // MachineKinds is how many kinds of commands a master knows that understands Heartbeat.Machine.

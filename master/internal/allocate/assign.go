@@ -82,7 +82,8 @@ func (w Wish) Clone() Wish {
 func (al *Controller) GoesElsewhere(w Wish, id blob.VolumeID, server string) bool {
 	members, _, _ := al.term.Tree.Lookup(id, nil)
 	v, known := al.term.Machine.Volume(id)
-	if known && len(members) < len(v.Members) || !slices.ContainsFunc(members, func(at *topology.Location) bool { return at.URL == server }) {
+	isServer := func(at *topology.Location) bool { return at.URL == server || at.PublicURL == server }
+	if known && len(members) < len(v.Members) || !slices.ContainsFunc(members, isServer) {
 		// The put waits for a member that is known to be down. Or the client has kept its fids for a while, and the server has been excluded since.
 		_, err := al.Pick(w, true)
 		return err == nil

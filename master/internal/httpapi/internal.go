@@ -19,7 +19,7 @@ import (
 // serveCommands answers GET /internal/commands.
 func (api *Server) serveCommands(ctx *fasthttp.RequestCtx) {
 	if httpx.Allow(ctx, fasthttp.MethodGet) {
-		httpx.JSON(ctx, fasthttp.StatusOK, wire.KnownCommands{Store: api.node.Line(), Kinds: state.Kinds()})
+		httpx.JSON(ctx, fasthttp.StatusOK, wire.KnownCommands{Store: api.node.Line(), Kinds: state.Kinds(), Schemes: true})
 	}
 }
 

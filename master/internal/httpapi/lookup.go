@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/address"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/master/internal/node"
@@ -288,8 +289,7 @@ func (api *Server) redirect(ctx *fasthttp.RequestCtx, n int, publicURL func(i in
 		to, status = int(api.turn.Add(1)%uint32(n)), fasthttp.StatusMovedPermanently
 	}
 	uri := ctx.URI()
-	b := append(make([]byte, 0, 128), httpx.Scheme(ctx)...)
-	b = append(b, publicURL(to)...)
+	b := address.AppendBase(make([]byte, 0, 128), httpx.Scheme(ctx), publicURL(to))
 	b = append(b, uri.PathOriginal()...)
 	sep := byte('?')
 	if query := uri.QueryString(); len(query) > 0 {

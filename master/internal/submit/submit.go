@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/client"
+	"weed/internal/cluster/address"
 	"weed/internal/http/httpx"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
@@ -202,7 +203,7 @@ func submissionOf(a *allocate.Assignment, put []byte) (Submission, error) {
 	if err := json.Unmarshal(put, &stored); err != nil {
 		return Submission{}, fmt.Errorf("%w: decode the response of %s: %w", node.ErrNotWritten, at.URL, err)
 	}
-	b := append(append(make([]byte, 0, 64), at.PublicURL...), '/')
+	b := append(address.AppendBase(make([]byte, 0, 64), "", at.PublicURL), '/')
 	fileURL := httpx.View(a.FID().AppendText(b))
 	return Submission{FID: fileURL[len(b):], FileName: stored.Name, FileURL: fileURL, Size: stored.Size, ETag: stored.ETag}, nil
 }

@@ -75,7 +75,8 @@ func (s *handler) getLog(ctx *fasthttp.RequestCtx) {
 		err = fmt.Errorf("%w length: at most %d", core.ErrParameter, wire.MaxLogBytes)
 	case err != nil:
 	case r.v.ColumnState() != nil: // the backups of releases up to 0.6.0 would take it for an ordinary volume
-		err = fmt.Errorf("%w. Save the whole store with weed backup -all, of the servers' release", r.v.CheckOrdinary())
+		err = fmt.Errorf("%w. Save the whole store with weed backup -all, of the servers' release. volume.list -kind=volume lists no columns",
+			r.v.CheckOrdinary())
 	case wanted == "":
 		err = fmt.Errorf("%w generation: give the generation from the response to a checksum request", core.ErrParameter)
 	default:

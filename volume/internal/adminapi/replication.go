@@ -110,7 +110,7 @@ func (s *handler) answerReplication(ctx *fasthttp.RequestCtx, id blob.VolumeID) 
 	}
 	length, of := core.ExtentOf(v)
 	answer := wire.ReplicationStatus{VolumeConfig: wire.VolumeConfig{ID: uint32(id)}, Role: roleNames[replication.Primary], InSync: true,
-		Length: length, Committed: length, Generation: of}
+		Length: length, Committed: length, Generation: of, NoSpace: v.ReadOnly()&storage.CauseNoSpace != 0}
 	if r := s.node.Store.Member(id); r != nil {
 		status := r.Look()
 		answer.VolumeConfig = core.WireConfig(id, status.Config)

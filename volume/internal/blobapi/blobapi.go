@@ -28,9 +28,8 @@ type Config struct {
 	// requests, because reads that wait for a holder must not take the connections that writes need.
 	Proxy *client.Client
 
-	Budget    *httpx.Budget       // for the bodies of uploads
-	Deflating *semaphore.Weighted // of DeflatingBytes: content whose compressed form is in memory
-	Images    *imaging.Workers
+	Budget *httpx.Budget // for the bodies of uploads
+	Images *imaging.Workers
 
 	CodedBuffers *semaphore.Weighted // counts buffers of CodedBufferBytes, for blobs in shards
 }
@@ -66,11 +65,14 @@ type Handler struct {
 	metrics *Counters
 	chunks  *chunkStore
 	keys    diskLocks
+
+	peerSpace peerSpace
 }
 
 // New returns a handler that counts its requests in metrics.
 func New(cfg Config, node *core.Node, masters Masters, healer Healer, metrics *Counters) *Handler {
-	return &Handler{cfg: cfg, node: node, masters: masters, healer: healer, metrics: metrics, chunks: &chunkStore{node, healer}}
+	return &Handler{cfg: cfg, node: node, masters: masters, healer: healer, metrics: metrics, chunks: &chunkStore{node, healer},
+		peerSpace: peerSpace{asked: map[blob.VolumeID]spaceQuestion{}}}
 }
 
 func (s *Handler) fail(ctx *fasthttp.RequestCtx, err error) {

@@ -30,7 +30,7 @@ var notPassedOn = map[string]bool{
 	fasthttp.HeaderContentType: true, "Keep-Alive": true, wire.HeaderCaller: true, wire.HeaderServer: true,
 }
 
-// passedOn returns the request to forward to another server, with the header mark and without its body. It has the path as this server has
+// passedOn returns the request to forward to another server, with mark as its first header and without its body. It has the path as this server has
 // read it, and not the client's own text. The other server trusts this server's check of the token, and could find another blob in that text.
 func (s *Handler) passedOn(ctx *fasthttp.RequestCtx, mark string) client.Request {
 	r := client.Request{
@@ -60,6 +60,7 @@ func (s *Handler) passOn(ctx *fasthttp.RequestCtx, id blob.VolumeID, body []byte
 		return true
 	}
 	request := s.passedOn(ctx, wire.HeaderPassedOn)
+	request.Header[0].Value = ageOf(ctx)
 	request.Body, request.ContentType = body, string(ctx.Request.Header.ContentType())
 	request.AnswerField = func(name, value []byte) {
 		switch string(name) {

@@ -69,7 +69,7 @@ func (s *Handler) findColumn(ctx *fasthttp.RequestCtx, path []byte, op stripe.Op
 func (s *Handler) putFragment(ctx *fasthttp.RequestCtx, path []byte) error {
 	p, v, err := s.findColumn(ctx, path, stripe.Put)
 	if err == nil {
-		err = s.admit(v, &p)
+		err = s.admit(v, &p, false)
 	}
 	if err != nil {
 		return err

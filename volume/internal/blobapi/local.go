@@ -44,7 +44,7 @@ func (s *Handler) PutAsPrimary(fid blob.FileID, b *client.Blob) (res client.Uplo
 	defer s.release(w)
 	p := blob.Path{FileID: fid}
 	var size int64
-	if err = s.admit(v, &p); err == nil {
+	if err = s.admit(v, &p, false); err == nil {
 		err = w.fillLocal(&p, b)
 	}
 	if err == nil {

@@ -37,12 +37,12 @@ type writer struct {
 	needle  storage.Needle
 	hashed  bool    // the client has a digest of the content, which must not change then
 	durable bool    // it is synced, whatever the policy
+	begun   bool    // see hasBegun
 	wanted  *wanted // nil without conditions
 
-	body     *httpx.Body // nil for a put from this process
-	gzip     []byte      // the content's compressed form
-	text     []byte
-	reserved int64 // bytes acquired from Config.Deflating
+	body *httpx.Body // nil for a put from this process
+	gzip []byte      // the content's compressed form
+	text []byte
 	// upright releases the memory of a rotated picture. It is nil if no picture was rotated.
 	upright func()
 }
@@ -51,8 +51,7 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 
 // release gives back what w holds.
 func (s *Handler) release(w *writer) {
-	w.needle, w.hashed, w.durable, w.wanted, w.body = storage.Needle{}, false, false, nil, nil
-	s.dropGzip(w)
+	w.needle, w.hashed, w.durable, w.begun, w.wanted, w.body = storage.Needle{}, false, false, false, nil, nil
 	if w.upright != nil {
 		w.upright()
 		w.upright = nil
@@ -72,7 +71,8 @@ func (s *Handler) put(ctx *fasthttp.RequestCtx, path []byte) {
 	if !ok {
 		return
 	}
-	if err := s.admit(v, &p); err != nil { // before the body comes over the network for nothing
+	begun := hasBegun(ctx, v)
+	if err := s.admit(v, &p, begun); err != nil { // before the body comes over the network for nothing
 		s.fail(ctx, err)
 		return
 	}
@@ -91,7 +91,7 @@ func (s *Handler) put(ctx *fasthttp.RequestCtx, path []byte) {
 	}
 	w := writers.Get().(*writer)
 	defer s.release(w)
-	w.body = body
+	w.body, w.begun = body, begun
 	var size int64
 	if err = s.fill(ctx, w, &p, body.Bytes); err == nil {
 		size, err = s.keep(v, &p, w)
@@ -107,17 +107,17 @@ func (s *Handler) put(ctx *fasthttp.RequestCtx, path []byte) {
 }
 
 // admit refuses a put that this volume can't take, whatever its content.
-func (s *Handler) admit(v *replica.Volume, p *blob.Path) error {
+func (s *Handler) admit(v *replica.Volume, p *blob.Path, begun bool) error {
 	if last := s.masters.LastKey(); last > 0 && uint64(p.Key) > last+keySlack {
 		if _, there := v.SizeOf(p.Key); !there {
 			return httperr.ErrKey
 		}
 	}
-	if err := v.CheckPut(); err != nil && s.node.Leads(p.Volume) {
+	if err := v.CheckPutOf(p.Key, begun); err != nil && s.node.Leads(p.Volume) {
 		s.noteRefusal(v, err)
 		return err
 	}
-	return nil
+	return s.checkPeerSpace(v)
 }
 
 // keep stores a blob, whose content is in w as the client sent it, and returns the length of that in bytes.
@@ -133,10 +133,7 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 		defer s.uncountIfStuck(v, w)()
 	}
 	err = s.write(w.wanted, v, p, func() error {
-		if w.durable {
-			return v.PutDurable(&w.needle)
-		}
-		return v.Put(&w.needle)
+		return v.PutWith(&w.needle, replica.PutOptions{Durable: w.durable, Begun: w.begun})
 	})
 	return size, s.notePut(v, size, err)
 }
@@ -160,14 +157,13 @@ func (s *Handler) notePut(v *replica.Volume, size int64, err error) error {
 // minUncountedBytes is the size from which a put pays for uncountIfStuck. Smaller puts would run out of connections before they fill a budget.
 const minUncountedBytes = 16 << 10
 
-// uncountIfStuck takes the memory of a put out of the budgets if its disk is taken out of service before end is called. The put may be stuck
-// there, and the other disks need the budgets. Such a disk takes no further puts, so each disk keeps at most one budget's worth of memory.
+// uncountIfStuck takes the memory of a put out of the budget if its disk is taken out of service before end is called. The put may be stuck
+// there, and the other disks need the budget. Such a disk takes no further puts, so each disk keeps at most one budget's worth of memory.
 func (s *Handler) uncountIfStuck(v *replica.Volume, w *writer) (end func()) {
 	done := make(chan struct{})
 	stop := context.AfterFunc(v.Disabled(), func() {
 		defer close(done)
 		w.body.Uncount()
-		s.releaseDeflating(w)
 	})
 	return func() {
 		if !stop() {
@@ -258,7 +254,7 @@ func (s *Handler) shape(w *writer) (err error) {
 		err = s.fixOrientation(w)
 		fallthrough
 	default:
-		s.compress(w)
+		w.compress()
 	}
 	return err
 }

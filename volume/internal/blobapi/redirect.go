@@ -8,6 +8,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/address"
 	"weed/internal/http/httpx"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
@@ -46,7 +47,11 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, fid blob.FileID) {
 	locations, err := s.node.Client.Lookup(lookup, uint32(id))
 	holders := make([]string, 0, len(locations))
 	for _, l := range locations {
-		if l.URL != s.cfg.URL {
+		switch {
+		case l.URL == s.cfg.URL:
+		case httpx.NamesStore(ctx): // our own servers may be unable to reach a public address, and must not depend on its proxy
+			holders = append(holders, l.URL)
+		default:
 			holders = append(holders, l.PublicURL)
 		}
 	}
@@ -81,7 +86,7 @@ func (s *Handler) redirect(ctx *fasthttp.RequestCtx, fid blob.FileID) {
 	if path == "" || path[0] != '/' {
 		path = "/" + path
 	}
-	location := httpx.Scheme(ctx) + holders[rand.IntN(len(holders))] + path
+	location := address.Base(httpx.Scheme(ctx), holders[rand.IntN(len(holders))]) + path
 	if query := u.QueryString(); len(query) > 0 {
 		location += "?" + string(query)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"sync"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/internal/cluster/address"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
@@ -212,12 +214,18 @@ func (h *Reporter) noteRefusal(master string, err error) bool {
 
 // checkMaster refuses to report to an older master if this server has moved. That master would send clients to the address
 // that is the server's name. Likewise, an older master would ignore the server's machine, and put all copies on that machine.
+// It would also put a second scheme before a public address that has one.
 func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire.Heartbeat) error {
-	if message.Address == "" && message.Machine == "" || h.upgraded[master] {
+	hasScheme := address.HasScheme(message.PublicURL)
+	if message.Address == "" && message.Machine == "" && !hasScheme || h.upgraded[master] {
 		return nil
 	}
 	var known wire.KnownCommands
 	err := h.reporting.GetJSON(ctx, master, wire.PathCommands, &known)
+	if hasScheme && (errors.Is(err, client.ErrNotFound) || err == nil && !known.Schemes) {
+		return &client.StatusError{Status: http.StatusConflict, Message: "the -publicUrl of this server has a scheme, and a master of this " +
+			"version would send clients to a wrong address: upgrade all servers, " + master + " first, or leave the scheme out"}
+	}
 	if message.Machine != "" && (errors.Is(err, client.ErrNotFound) || err == nil && known.Kinds < wire.MachineKinds) {
 		return &client.StatusError{Status: http.StatusConflict, Message: "this server names its machine (-machine or -disks), and a master of this " +
 			"version knows no machines: upgrade all masters, " + master + " first"}
@@ -228,6 +236,13 @@ func (h *Reporter) checkMaster(ctx context.Context, master string, message *wire
 	}
 	h.upgraded[master] = err == nil
 	return err
+}
+
+// askForVacuum names a volume in the report of its disk. Volumes take turns, so that one that can't be vacuumed does not hide the others.
+func askForVacuum(d *wire.Disk, id uint32) {
+	if d.NeedsVacuum == 0 || rand.N(2) == 0 {
+		d.NeedsVacuum = id
+	}
 }
 
 // compose makes the next heartbeat.
@@ -256,6 +271,9 @@ func (h *Reporter) compose() *wire.Heartbeat {
 		}
 		if epoch, ok := h.node.Inherits(&info); ok {
 			message.Former, message.Inherited = h.node.Self.Former, append(message.Inherited, wire.Inherited{ID: info.ID, Epoch: epoch})
+		}
+		if before.NeedsHeadroom() && v.Directory < len(message.Disks) {
+			askForVacuum(&message.Disks[v.Directory], info.ID)
 		}
 		now = append(now, info)
 		clock.add(before.Volume, &info)

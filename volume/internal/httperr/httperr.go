@@ -109,6 +109,8 @@ var Table = httpx.ErrorTable{
 	{Kind: storage.ErrCookie, Status: fasthttp.StatusForbidden},
 	{Kind: storage.ErrTooLarge, Status: fasthttp.StatusRequestEntityTooLarge},
 	{Kind: storage.ErrNoSpace, Status: fasthttp.StatusInsufficientStorage, Text: "the disk is full: free some space or ask for another volume"},
+	{Kind: storage.ErrNoHeadroom, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedVolumeFull, RetryAfterSeconds: 1,
+		Text: "the volume is full, and needs its remaining space for deletes and its vacuum: ask the master for a new file id"},
 	{Kind: storage.ErrFull, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedVolumeFull, Text: "the volume is full: ask the master for another one",
 		RetryAfterSeconds: 1},
 	{Kind: replication.ErrCopies, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
