@@ -120,3 +120,12 @@ func TestSmallObjectsInVolumes(t *testing.T) {
 		t.Errorf("an object for a collection without volumes: %v", err)
 	}
 }
+
+func TestLoadSkipsBlankLines(t *testing.T) {
+	x := start(t)
+	x.want(201, "PUT", "/a", "content")
+	saved := x.want(200, "GET", "/.weed/entries", "").body
+	if got := x.want(200, "POST", "/.weed/entries", "  \n"+saved+" \t\r\n").body; !strings.Contains(got, `"failed":0`) {
+		t.Error(got)
+	}
+}

@@ -100,7 +100,7 @@ func (c *fsMetaLoad) Run(ctx context.Context, e *Env) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, file.Close()) }()
-	plan := fmt.Sprintf("This replaces the files at %s that %s names. It has no contents: a file that was replaced or deleted since it was saved can't be read afterwards", e.Filer.Address(), c.file)
+	plan := fmt.Sprintf("This replaces the files at %s that %s names. It has no contents: a file that was changed or deleted since it was saved may be unreadable afterwards", e.Filer.Address(), c.file)
 	if err := c.obtain(ctx, e, plan); err != nil {
 		return err
 	}

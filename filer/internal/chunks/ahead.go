@@ -56,13 +56,13 @@ func (a *readAhead) adapt(wait time.Duration) {
 // openFirst opens the first piece.
 func (r *Reader) openFirst() (source, error) {
 	if len(r.pieces) == 1 {
-		return r.owner.openPiece(r.ctx, r.pieces[0])
+		return r.openNow()
 	}
 	began := time.Now()
 	if f := r.pieces[0].chunk.Fragment; f.Data > 0 { // the disks of the first stripe seek at the same time
 		r.requestAhead(int(f.Data-f.Position) - 1)
 	}
-	first, err := r.owner.openPiece(r.ctx, r.pieces[0])
+	first, err := r.openNow()
 	r.ahead.adapt(time.Since(began))
 	return first, err
 }

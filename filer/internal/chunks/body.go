@@ -30,12 +30,17 @@ type contentBody struct {
 
 // Open opens length bytes from start. On success the first bytes are already in flight. If name is not empty, a later failure is logged.
 func (s *Store) Open(ctx context.Context, name string, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
+	return s.OpenFile(ctx, name, chunks, nil, start, length)
+}
+
+// OpenFile is Open for a content whose small chunks may be merged meanwhile.
+func (s *Store) OpenFile(ctx context.Context, name string, chunks []codec.Chunk, current Current, start, length int64) (io.ReadCloser, error) {
 	if len(chunks) == 1 && chunks[0].Data != "" { // inline content: there is no blob to fetch or to protect from deletion
 		s.CountRead(int(length))
 		return recorded{strings.NewReader(chunks[0].Data[start : start+length])}, nil
 	}
 	reading := s.Hold(chunks)
-	content, err := s.OpenReader(ctx, chunks, start, length)
+	content, err := s.openReader(ctx, chunks, current, start, length)
 	if err != nil {
 		reading.Release()
 		return nil, err

@@ -58,6 +58,7 @@ func (c *copyBuffers) get(n int64) (b []byte, release func()) {
 // piece is the part of a chunk that a read needs.
 type piece struct {
 	chunk         *codec.Chunk
+	chunkAt       int64 // where the chunk begins in the content
 	offset        int64 // within the blob
 	length        int64
 	appetite      int64 // how much of it is worth computing at once; 0 is firstAppetite
@@ -96,6 +97,8 @@ type Reader struct {
 	now    source
 	ahead  readAhead
 
+	current Current // nil unless the content is a file
+
 	began time.Time // when the first bytes were there
 	moved int64
 }
@@ -118,7 +121,11 @@ type source interface {
 
 // OpenReader opens length bytes from start. On success the first bytes are already in flight.
 func (s *Store) OpenReader(ctx context.Context, chunks []codec.Chunk, start, length int64) (*Reader, error) {
-	r := &Reader{owner: s, span: live.Of(ctx)}
+	return s.openReader(ctx, chunks, nil, start, length)
+}
+
+func (s *Store) openReader(ctx context.Context, chunks []codec.Chunk, current Current, start, length int64) (*Reader, error) {
+	r := &Reader{owner: s, span: live.Of(ctx), current: current}
 	r.span.Enter(live.Blobs)
 	defer r.span.Leave(live.Blobs)
 	r.ctx, r.cancel = context.WithCancel(ctx)
@@ -143,7 +150,7 @@ func piecesOf(chunks []codec.Chunk, start, length int64) (pieces []piece) {
 	for i := range chunks {
 		c := &chunks[i]
 		if from := max(start, at); from < at+c.Size && from < start+length {
-			pieces = append(pieces, piece{chunk: c, offset: c.Skip + from - at, length: min(at+c.Size, start+length) - from})
+			pieces = append(pieces, piece{chunk: c, chunkAt: at, offset: c.Skip + from - at, length: min(at+c.Size, start+length) - from})
 		}
 		at += c.Size
 	}
@@ -202,7 +209,7 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 		var err error
 		if r.now == nil {
 			p.appetite = r.appetite()
-			if r.now, err = r.owner.openPiece(r.ctx, *p); errors.Is(err, client.ErrLate) {
+			if r.now, err = r.openNow(); errors.Is(err, client.ErrLate) {
 				return 0, err // it has waited as long as a request may
 			}
 		} else {

@@ -2,6 +2,7 @@ package dump
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -116,7 +117,7 @@ func (d *Dumper) Load(ctx context.Context, body io.Reader, admin func() error) (
 			l.addBucketLine(ctx, lines.Bytes())
 		} else if isImportLine(lines.Bytes()) {
 			l.addImportLine(ctx, lines.Bytes())
-		} else if len(lines.Bytes()) > 0 {
+		} else if len(bytes.TrimSpace(lines.Bytes())) > 0 {
 			path, e, err := parseEntry(lines.Bytes())
 			l.add(ctx, path, e, err)
 		}

@@ -6,6 +6,7 @@ import (
 	crand "crypto/rand"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -250,7 +251,7 @@ func (v *VolumeServer) put(w http.ResponseWriter, r *http.Request, fid blob.File
 		return
 	}
 	v.Blobs[fid] = Stored{Data: data, Pairs: r.Header, At: time.Now(), TTL: r.FormValue("ttl")}
-	answer(w, 201, map[string]any{"size": len(data), "eTag": `"12345678"`})
+	answer(w, 201, map[string]any{"size": len(data), "eTag": fmt.Sprintf(`"%08x"`, crc32.Checksum(data, crc32.MakeTable(crc32.Castagnoli)))})
 }
 
 func (v *VolumeServer) get(w http.ResponseWriter, r *http.Request, fid blob.FileID) {

@@ -17,6 +17,7 @@ import (
 	"weed/filer/internal/dump"
 	"weed/filer/internal/tree"
 	"weed/filer/store"
+	"weed/internal/cluster/address"
 	"weed/internal/http/httprange"
 	"weed/internal/http/httpx"
 )
@@ -133,7 +134,7 @@ func (a readRoutes) sendFile(r *call, path store.Path, e *tree.Entry) error {
 		}
 	}
 	s.open = func(start, length int64) (io.ReadCloser, error) {
-		return a.Chunks.Open(r.ctx, string(path), e.Chunks, start, length)
+		return a.Chunks.OpenFile(r.ctx, string(path), e.Chunks, a.Files.Current(path), start, length)
 	}
 	if len(ranges) > 1 { // each body holds the chunks only while it is open, so hold them between ranges, too
 		s.release = a.Chunks.Hold(e.Chunks).Release
@@ -274,7 +275,7 @@ func (a readRoutes) redirect(r *call, path store.Path, e *tree.Entry) error {
 	if host == "" {
 		host = one.URL
 	}
-	to := httpx.Scheme(r.http) + host + "/" + strings.Replace(fid.String(), ",", "/", 1) + "/" + url.PathEscape(tree.BaseName(path))
+	to := address.Base(httpx.Scheme(r.http), host) + "/" + strings.Replace(fid.String(), ",", "/", 1) + "/" + url.PathEscape(tree.BaseName(path))
 	if isTrue(r.query.Get("dl")) {
 		to += "?dl=1"
 	}

@@ -23,13 +23,15 @@ type Tree struct {
 	now     func() time.Time
 	clock   *trustedtime.Clock
 	moves   moves
+	merges  merges
 	purge   chan purge
 	expired atomic.Int64
 }
 
 // New returns the tree in a store. now is the machine's clock, and clock may be nil.
 func New(s store.Store, contents *chunks.Store, log *slog.Logger, now func() time.Time, clock *trustedtime.Clock) *Tree {
-	return &Tree{store: s, chunks: contents, log: log, now: now, clock: clock, purge: make(chan purge, 1024)}
+	return &Tree{store: s, chunks: contents, log: log, now: now, clock: clock, purge: make(chan purge, 1024),
+		merges: merges{blocked: map[store.Path]time.Time{}}}
 }
 
 // A Moment is the time of a write. Its two times differ while the clock is in doubt.

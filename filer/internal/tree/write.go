@@ -46,12 +46,19 @@ func (t *Tree) Date(ctx context.Context, q *Write) error {
 }
 
 // Keep writes the entry for an uploaded content. old and version describe the entry at the path before the upload.
-func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pending, old *Entry, version store.Version) (*Entry, error) {
-	return t.Commit(ctx, in, Change{
+func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pending, old *Entry, version store.Version) (_ *Entry, err error) {
+	c := Change{
 		Path:    q.Path,
 		Check:   q.Condition.CheckTarget,
 		Compose: func(old *Entry) (*Entry, store.Effects, error) { return q.Compose(t.Now(), mime, in, old) },
-	}, old, version)
+	}
+	if q.Kind == Appends && old != nil && in.Size > 0 {
+		if m := t.prepareMerge(ctx, q, old); m != nil {
+			defer func() { t.endMerge(q.Path, m, err) }()
+			c.Compose = m.into(c.Compose)
+		}
+	}
+	return t.Commit(ctx, in, c, old, version)
 }
 
 // Change describes how uploaded chunks are added to the tree.
@@ -80,7 +87,7 @@ func (t *Tree) Commit(ctx context.Context, in *chunks.Pending, c Change, old *En
 		if e, effects, err = c.Compose(old); err != nil {
 			return err
 		}
-		effects.Uses = uses
+		effects.Uses = append(slices.Clip(uses), effects.Uses...)
 		_, err = t.PutRecord(ctx, c.Path, version, store.Record{Value: e.Encode()}, effects)
 		return err
 	})
