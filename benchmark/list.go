@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"weed/internal/text/plaintext"
 )
@@ -30,7 +31,7 @@ func writeList(name string, items []item, skip func(item) bool) (err error) {
 	return w.Flush()
 }
 
-// readList reads fids, one per line; empty lines are skipped.
+// readList reads fids, one per line; blank lines are skipped.
 func readList(name string) ([]item, error) {
 	f, err := os.Open(name)
 	if err != nil {
@@ -40,10 +41,11 @@ func readList(name string) ([]item, error) {
 	var items []item
 	lines := bufio.NewScanner(plaintext.NewReader(f))
 	for n := 1; lines.Scan(); n++ {
-		if lines.Text() == "" {
+		line := strings.TrimSpace(lines.Text())
+		if line == "" {
 			continue
 		}
-		it, err := itemOf(lines.Text())
+		it, err := itemOf(line)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %s:%d: %w", ErrInvalid, name, n, err)
 		}
