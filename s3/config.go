@@ -30,6 +30,9 @@ type Config struct {
 	DropsSlash bool
 	// IgnoresACLs accepts x-amz-acl for a new object or bucket where ACLs are disabled, and grants nothing.
 	IgnoresACLs bool
+	// LargeCopies lets CopyObject copy more than 5 GiB.
+	LargeCopies bool
+	copyBytes   int64 // replaces those 5 GiB in tests
 
 	Website WebsiteConfig
 

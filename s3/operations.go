@@ -27,7 +27,8 @@ const slowAfter = 10 * time.Second
 func (s *Server) newOperations(deps Deps) call.Operations {
 	slow := cmp.Or(s.cfg.SlowAfter, slowAfter)
 	acls := &grants.Translator{Ring: deps.Ring, IgnoresCanned: s.cfg.IgnoresACLs, Anonymous: func() *access.Identity { return deps.Keys.Of("") }}
-	writes := &write.Preparer{Buckets: s.buckets, Settings: s.settings, ACLs: acls}
+	writes := &write.Preparer{Buckets: s.buckets, Settings: s.settings, ACLs: acls,
+		CopyBytes: cmp.Or(s.cfg.copyBytes, write.MaxBytes), LargeCopies: s.cfg.LargeCopies}
 	configs := &config.Handlers{Buckets: s.buckets, ACLs: acls, Keys: deps.Keys, Paused: deps.Paused, Day: s.cfg.LifecycleDay, WebsiteURL: s.websiteURL}
 	if names, ok := deps.Keys.(Names); ok {
 		configs.Named = names.Named

@@ -129,7 +129,11 @@ func (h *Handlers) copyContent(ctx context.Context, c *call.Request, from *write
 		return nil, err
 	}
 	digest := checksum.NewDigest(checksum.SetOf(algorithm))
-	return h.Buckets.Put(ctx, c.Bucket, next, io.TeeReader(body, digest), size, objects.PutOptions{
+	put := h.Buckets.Put
+	if size > h.Writes.CopyBytes {
+		put = h.putInParts
+	}
+	return put(ctx, c.Bucket, next, io.TeeReader(body, digest), size, objects.PutOptions{
 		Check: check,
 		Seal: func(o *objects.Object) error {
 			o.Checksums = []objects.Checksum{{Algorithm: algorithm.Name(), Value: checksum.Encode(digest.Sum(algorithm))}}

@@ -35,6 +35,9 @@ type Preparer struct {
 	Buckets  *objects.Buckets
 	Settings *settings.Cache
 	ACLs     *grants.Translator
+
+	CopyBytes   int64 // the most that is copied in one piece
+	LargeCopies bool  // CopyObject may copy more, in parts
 }
 
 // BodySize returns the length of a content that is to be stored.

@@ -127,8 +127,8 @@ func (p *Preparer) OpenSource(ctx context.Context, c *call.Request, from *Source
 			return 0, 0, err
 		}
 		start, length, err = copiedRange(c.Get("x-amz-copy-source-range"), o.Size)
-		if size = length; length > MaxBytes {
-			err = s3err.InvalidRequest.Because("The specified copy source is larger than the maximum allowable size for a copy source: %d", int64(MaxBytes))
+		if size = length; length > p.CopyBytes && (!p.LargeCopies || c.Op != request.CopyObject) {
+			err = s3err.InvalidRequest.Because("The specified copy source is larger than the maximum allowable size for a copy source: %d", p.CopyBytes)
 		}
 		return start, length, err
 	})
