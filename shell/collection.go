@@ -13,7 +13,7 @@ import (
 var collectionCommands = []Spec{
 	{
 		Name: "collection.list", Short: "List the collections with their volumes and sizes.",
-		Long:    "SIZE and GARBAGE count one copy of each volume. ON DISK counts all copies and shards on the servers that are up.",
+		Long:    "SIZE and GARBAGE count one copy of each volume, and no parity. ON DISK counts all copies and shards on the servers that are up.",
 		Example: "collection.list",
 		New:     func() Command { return new(collectionList) },
 	},
@@ -62,13 +62,13 @@ func collections(volumes []client.Volume) []collectionReport {
 			r.Writable++
 		}
 		r.Copies += copiesOf(v)
-		if c := contents(v); c != nil {
+		if c := contents(v); c == nil {
+			r.Unreported++
+		} else if !isParity(v) { // parity is redundancy, like a second copy
 			r.FileCount += c.FileCount
 			r.DeletedByteCount += c.DeletedByteCount
-		} else {
-			r.Unreported++
+			r.SizeBytes += v.Size()
 		}
-		r.SizeBytes += v.Size()
 		r.DiskBytes += v.DiskBytes()
 	}
 	reports := make([]collectionReport, 0, len(byName))

@@ -6,6 +6,20 @@ import "weed/client"
 
 func isColumn(v *client.Volume) bool { return v.Column.Set != 0 }
 
+func isParity(v *client.Volume) bool {
+	return isColumn(v) && v.ID-v.Column.First >= uint32(v.Column.Data)
+}
+
+// The kinds of volume.list.
+const kindVolume, kindColumn = "volume", "column"
+
+func kindOf(v *client.Volume) string {
+	if isColumn(v) {
+		return kindColumn
+	}
+	return kindVolume
+}
+
 // columnsUp counts the columns of each set that a server has.
 type columnsUp map[uint64]int
 

@@ -133,22 +133,34 @@ type volumeList struct {
 	output
 	collection string
 	server     string
+	kind       string
 	ids        []uint32
+}
+
+// listedVolume is one volume as volume.list prints it.
+type listedVolume struct {
+	*client.Volume
+	Kind string `json:"kind"`
 }
 
 func (c *volumeList) Flags(f *Flags) {
 	f.String(&c.collection, "collection", "name", "Only volumes of this collection.", completeCollections)
 	f.String(&c.server, "server", "host:port", "Only volumes with a copy or a shard on this server.", completeServers)
+	f.String(&c.kind, "kind", "kind", "Only this kind: volume, or column. A column holds fragments of stripes, and has no backup of its own.",
+		func(context.Context, *Env) ([]string, error) { return []string{kindColumn, kindVolume}, nil })
 	c.output.Flags(f)
 }
 
 func (c *volumeList) Check(args []string) (err error) {
+	if c.kind != "" && c.kind != kindVolume && c.kind != kindColumn {
+		return usageErrorf("-kind: %q is not a kind: give volume or column", c.kind)
+	}
 	c.ids, err = parseVolumes(args)
 	return err
 }
 
 func (c *volumeList) selects(v *client.Volume) bool {
-	return (c.collection == "" || v.Collection == c.collection) &&
+	return (c.collection == "" || v.Collection == c.collection) && (c.kind == "" || kindOf(v) == c.kind) &&
 		(c.server == "" || slices.ContainsFunc(v.Copies, func(at client.VolumeCopy) bool { return at.Server == c.server }) ||
 			slices.ContainsFunc(v.Shards(), func(s client.ErasureShard) bool { return s.Server == c.server }))
 }
@@ -165,7 +177,11 @@ func (c *volumeList) Run(ctx context.Context, e *Env) (err error) {
 	if len(volumes) == 0 && c.server != "" {
 		fmt.Fprintf(e.Err, "No such volume is on %s. server.list lists the servers.\n", c.server)
 	}
-	return c.print(e, volumes, func(w io.Writer) {
+	listed := make([]listedVolume, len(volumes))
+	for i := range volumes {
+		listed[i] = listedVolume{&volumes[i], kindOf(&volumes[i])}
+	}
+	return c.print(e, listed, func(w io.Writer) {
 		t := newTable(">VOLUME", "COLLECTION", "REPLICATION", "TTL", ">COPIES", ">FILES", ">SIZE", ">GARBAGE", "STATE", "SERVERS")
 		for i := range volumes {
 			v := &volumes[i]
