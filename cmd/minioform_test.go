@@ -55,8 +55,8 @@ func TestMistypedCommandStartsNoStore(t *testing.T) {
 	p := settings.Process{Dir: t.TempDir()}
 	testfiles.Write(t, filepath.Join(p.Dir, "backup/file"), nil)
 	for word, advice := range map[string]string{"status": `"weed status"`, "help": `"weed help server"`, "stauts": `"weed status"`,
-		"./status": "", "static": "", "state": "", "backup": "", "data": ""} {
-		_, err := translateMinIO(newRoot(), []string{"server", word}, p)
+		"./status": "", "static": "", "state": "", "backup": "", "data": "", "restore --console-address :9001": "", "status --json": `"weed status"`} {
+		_, err := translateMinIO(newRoot(), strings.Fields("server "+word), p)
 		if (err != nil) != (advice != "") || err != nil && !strings.Contains(err.Error(), advice) {
 			t.Errorf("weed server %s: %v", word, err)
 		}
@@ -77,5 +77,14 @@ func TestUnusedDefaultBucketsAreReported(t *testing.T) {
 func TestTwoDisksGetAdvice(t *testing.T) {
 	if code, _, stderr := execute(t, "server -disks="+t.TempDir()+"/d{1...2}"); code != exitFailure || !strings.Contains(stderr, "give the mirror to -dir") {
 		t.Errorf("exit code %d: %s", code, stderr)
+	}
+}
+
+func TestNarrowedAddressIsReported(t *testing.T) {
+	for flags, want := range map[string]bool{"-ip=192.0.2.1": true, "-ip=192.0.2.1 -ip.bind=0.0.0.0": false, "": false} {
+		line, err := translateMinIO(newRoot(), strings.Fields("server ./data --address 0.0.0.0:9000 "+flags), settings.Process{Dir: t.TempDir()})
+		if err != nil || strings.Contains(strings.Join(line.Notes, "\n"), "give -ip.bind=0.0.0.0") != want {
+			t.Errorf("%s: %+v, %v", flags, line, err)
+		}
 	}
 }

@@ -93,7 +93,7 @@ func TestBadValues(t *testing.T) {
 		{"volume -max=lots", "weed volume: -max: \"lots\" is not a number of volumes"},
 		{"volume -master=", "weed volume: -master: at least one master is needed"},
 		{"volume -master=http://localhost:9333", "weed volume: -master: \"http://localhost:9333\" is not a host:port"},
-		{"volume -publicUrl=http://x", "weed volume: -publicUrl: \"http://x\" is not a host:port"},
+		{"volume -publicUrl=ftp://x", "weed volume: -publicUrl: \"ftp://x\" is not an address: the scheme must be http or https"},
 		{"volume -dataCenter=", "weed volume: -dataCenter: \"\" is not a name"},
 		{"volume -rack=a/b", "weed volume: -rack: \"a/b\" is not a name"},
 		{"volume -fsync=sometimes", "weed volume: -fsync: malformed fsync policy \"sometimes\""},
@@ -170,6 +170,15 @@ func TestServerUsage(t *testing.T) {
 		code, _, stderr := execute(t, c.line)
 		if code != exitUsage || !strings.HasPrefix(stderr, c.want) {
 			t.Errorf("weed %s: exit code %d, %q; want %d, %q", c.line, code, stderr, exitUsage, c.want)
+		}
+	}
+}
+
+func TestDisksNeedPublicPorts(t *testing.T) {
+	for _, public := range []string{"https://example.com/a", "https://example.com:65534/a"} {
+		code, _, stderr := execute(t, "server -disks="+t.TempDir()+"/d{1...3} -volume.publicUrl="+public)
+		if code != exitFailure || !strings.Contains(stderr, "3 consecutive ports, as in https://example.com:8080/a") {
+			t.Errorf("%s: exit code %d: %s", public, code, stderr)
 		}
 	}
 }

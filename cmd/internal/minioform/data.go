@@ -92,7 +92,7 @@ func (f *form) areDisks(paths []string) (bool, error) {
 		"With two disks, let the operating system mirror them, and name the mirror. Without redundancy, write: weed server -dir=%s %s", strings.Join(paths, ","), usualFlags)
 }
 
-const usualFlags = "-s3 -s3.port=9000 -s3.dropSlash -s3.ignoreAcls -s3.ignoreAwsKey -master.port=9001 -ip.bind=0.0.0.0 -readTokens"
+const usualFlags = "-s3 -s3.port=9000 -s3.dropSlash -s3.ignoreAcls -s3.largeCopies -s3.ignoreAwsKey -master.port=9001 -ip.bind=0.0.0.0 -readTokens"
 
 func (f *form) refuseCluster() error {
 	data := "-dir=/data"

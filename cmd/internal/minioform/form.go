@@ -110,6 +110,11 @@ func (f *form) read(args []string, takesValue func(flag string) bool) bool {
 
 // refuseCommand keeps a mistyped command, such as "weed server status", from starting a new store in a directory of that name.
 func (f *form) refuseCommand(server Server) error {
+	for name := range f.options {
+		if options[name] { // such as an address, which only a start takes. A switch like --json also fits a command
+			return nil
+		}
+	}
 	for _, word := range f.dirs {
 		if command := server.CommandFor(word); command != "" {
 			if info, err := os.Stat(f.path(word)); err != nil || !info.IsDir() {
@@ -181,6 +186,9 @@ func (f *form) listen() error {
 	}
 	own := cmp.Or(f.given["ip.bind"], f.given["ip"])
 	if own != "" && isAnywhere(host) {
+		if f.options["address"]+f.variable("MINIO_ADDRESS") != "" && f.given["s3.ip.bind"] == "" && !isAnywhere(own) {
+			f.note("S3 listens only on %s, because -ip and -ip.bind win over MinIO's address. To listen on all addresses, give -ip.bind=0.0.0.0", own)
+		}
 		host = own
 	}
 	f.add("-s3", "-s3.port="+port)
@@ -194,6 +202,7 @@ func (f *form) listen() error {
 	}
 	f.add("-readTokens")
 	f.addUnlessGiven("s3.ignoreAcls")
+	f.addUnlessGiven("s3.largeCopies")
 	f.addUnlessGiven("s3.bucketDirs")
 	if f.given["peers"] == "" && f.given["s3"] != "false" { // MinIO opens no other ports, so its users have not kept ours free
 		f.addUnlessGiven("movePorts")

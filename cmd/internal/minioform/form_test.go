@@ -25,7 +25,7 @@ func (plainServer) CommandFor(string) string         { return "" }
 func TestTranslate(t *testing.T) {
 	dir := t.TempDir()
 	testfiles.Write(t, filepath.Join(dir, "certs/public.crt"), nil)
-	const usual = "-s3 -s3.port=9000 -s3.ip.bind=0.0.0.0 -s3.dropSlash -ip.bind=0.0.0.0 -readTokens -s3.ignoreAcls -s3.bucketDirs -movePorts -s3.allowedOrigins=*"
+	const usual = "-s3 -s3.port=9000 -s3.ip.bind=0.0.0.0 -s3.dropSlash -ip.bind=0.0.0.0 -readTokens -s3.ignoreAcls -s3.largeCopies -s3.bucketDirs -movePorts -s3.allowedOrigins=*"
 	for _, c := range []struct{ line, variables, want string }{
 		{"server /data", "", "server -dir=/data " + usual},
 		{"minio --quiet server /data -filer -v 1", "", "server -dir=/data " + usual + " -filer -v 1"},

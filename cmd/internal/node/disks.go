@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -126,9 +124,9 @@ func (p *diskPlan) masters(seats int) (all []string) {
 func (p *diskPlan) volumeAt(i, seats int) volume.Config {
 	v, port := p.volume, p.flags.volumes.port+i
 	v.Dirs, v.Bind, v.URL, v.Masters = v.Dirs[i:i+1], p.listen(port), p.advertise(port), p.masters(seats)
-	if host, public, err := net.SplitHostPort(v.PublicURL); err == nil {
-		first, _ := strconv.Atoi(public) // the flag was checked
-		v.PublicURL = net.JoinHostPort(host, strconv.Itoa(first+i))
+	if public, err := p.flags.volumes.public(); err == nil {
+		public.Port += i
+		v.PublicURL = public.String()
 	}
 	return v
 }
@@ -161,7 +159,7 @@ func (f *serverFlags) checkFlags(flags *pflag.FlagSet, paths []string) error {
 			return fmt.Errorf("-dir: %s holds a store, and -disks does not list it: add it to -disks to convert that store, or leave -dir out", dir)
 		}
 	}
-	return nil
+	return f.volumes.checkPublicPorts(len(paths))
 }
 
 func holdsData(dir string) bool {

@@ -54,7 +54,8 @@ func (f *volumeFlags) fitMemory(limit int64) {
 	}
 	shareMB := int(min(max(limit/4>>20, minUploadMB), int64(f.concurrentUploadLimitMB)))
 	if !f.flags.Changed(f.prefix + "fileSizeLimitMB") {
-		f.fileSizeLimitMB = min(f.fileSizeLimitMB, shareMB)
+		const uploadChunkMB = 32 // the default of weed upload, which may take up to half of the limit
+		f.fileSizeLimitMB = min(f.fileSizeLimitMB, max(shareMB, int(min(limit/2>>20, uploadChunkMB))))
 	}
 	f.concurrentUploadLimitMB = min(f.concurrentUploadLimitMB, max(shareMB, f.fileSizeLimitMB))
 }

@@ -49,6 +49,7 @@ type s3Flags struct {
 	acls         bool
 	dropSlash    bool
 	ignoreACLs   bool
+	largeCopies  bool
 	ignoreAwsKey bool
 	website      websiteFlags
 }
@@ -72,6 +73,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets to create at the start.")
 	flags.BoolVar(&f.acls, prefix+"acls", false, "Enable ACLs in new buckets, for applications that send public-read with their uploads.")
 	flags.BoolVar(&f.ignoreACLs, prefix+"ignoreAcls", false, "Accept uploads with public-read in buckets without ACLs, as MinIO does. The objects stay private.")
+	flags.BoolVar(&f.largeCopies, prefix+"largeCopies", false, "Let CopyObject copy more than 5 GiB, as MinIO does.")
 	flags.BoolVar(&f.dropSlash, prefix+"dropSlash", false, "Let new buckets drop the leading slash of a key, as MinIO does.")
 	flags.DurationVar(&f.lifecycleDay, prefix+"lifecycleDay", lifecycle.Day, "The `time` that a day lasts in lifecycle rules, from 1s to 24h. "+
 		"Only for tests: a shorter day deletes objects early, in all buckets. Object locks are not affected.")
@@ -124,7 +126,7 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 	}
 	g := &gateway{serves: true, address: f.service(n).Address, secret: n.secret.Find, uploadTime: f.uploadTime,
 		cfg: s3.Config{Bind: net.JoinHostPort(host, strconv.Itoa(f.port)), IdleTimeout: n.idle, LifecycleDay: f.lifecycleDay, ACLs: f.acls,
-			DropsSlash: f.dropSlash, IgnoresACLs: f.ignoreACLs, Buckets: cli.SplitList(f.buckets)}}
+			DropsSlash: f.dropSlash, IgnoresACLs: f.ignoreACLs, LargeCopies: f.largeCopies, Buckets: cli.SplitList(f.buckets)}}
 	for _, name := range g.cfg.Buckets {
 		if err := s3request.CheckBucketName(name); err != nil {
 			errs = append(errs, cli.BadValue(f.prefix+"buckets", fmt.Errorf("%s: %w", name, err)))

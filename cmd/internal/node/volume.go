@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
+	"weed/internal/cluster/address"
 	"weed/internal/disk/vfs"
 	"weed/internal/text/amount"
 	"weed/storage"
@@ -51,8 +53,8 @@ type volumeFlags struct {
 func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 	f.flags, f.prefix = flags, prefix
 	flags.IntVar(&f.port, prefix+"port", 8080, "The `port` to listen on.")
-	flags.StringVar(&f.publicURL, prefix+"publicUrl", "", "The `host:port` that clients are sent to, for a server behind a forwarded port or a public name. "+
-		"The default is -ip and the port.")
+	flags.StringVar(&f.publicURL, prefix+"publicUrl", "", "The `address` that clients are sent to, for a server behind a proxy or a forwarded port: "+
+		"[scheme://]host[:port][/path]. The default is -ip and the port.")
 	flags.StringVar(&f.max, prefix+"max", "0", "A comma `list` of the maximum number of volumes in each directory of -dir. One number applies to all "+
 		"directories. 0 chooses by disk space: one volume for each 256 MB, and more on small disks.")
 	flags.StringVar(&f.idxDir, prefix+"dir.idx", "", IdxDirUsage)
@@ -85,7 +87,7 @@ func (f *volumeFlags) register(flags *pflag.FlagSet, prefix string) {
 // config checks the flags and turns them into a volume.Config, all but Logger and Guard.
 func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Config, error) {
 	cfg := volume.Config{
-		Bind: n.listen(f.port), URL: n.advertise(f.port), PublicURL: f.publicURL,
+		Bind: n.listen(f.port), URL: n.advertise(f.port),
 		Masters: masters, DataCenter: f.dataCenter, Rack: f.rack, Machine: f.machine,
 		ReadRedirect: f.readRedirect, FixOrientation: f.fixOrientation, Pulse: n.pulse, IdleTimeout: n.idle, SeaweedAnswers: n.seaweed, Version: n.version,
 	}
@@ -99,7 +101,9 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 		check(cli.CheckLabel(f.prefix+"machine", f.machine))
 	}
 	if f.publicURL != "" {
-		check(cli.CheckHostPort(f.prefix+"publicUrl", f.publicURL))
+		public, err := f.public()
+		cfg.PublicURL = public.String()
+		check(err)
 	}
 	switch {
 	case !f.flags.Changed(f.prefix + "readMode"): // -read.redirect decides
@@ -150,6 +154,25 @@ func (f *volumeFlags) config(n node, dirs string, masters []string) (volume.Conf
 		check(err)
 	}
 	return cfg, errors.Join(errs...)
+}
+
+// public reads -publicUrl.
+func (f *volumeFlags) public() (address.Public, error) {
+	public, err := address.ParsePublic(f.publicURL)
+	if err != nil {
+		return public, fmt.Errorf("-%spublicUrl: %.300q is not an address: %w", f.prefix, f.publicURL, err)
+	}
+	return public, cli.CheckHost(f.prefix+"publicUrl", public.Host, false)
+}
+
+// checkPublicPorts refuses a -publicUrl that can't give each of several disks its own address. config reports other mistakes.
+func (f *volumeFlags) checkPublicPorts(disks int) error {
+	if public, err := f.public(); err == nil && (public.Port == 0 || public.Port+disks-1 > math.MaxUint16) {
+		public.Port = f.port
+		return fmt.Errorf("-%spublicUrl: with -disks, each disk needs its own public port: give the first of %d consecutive ports, as in %s",
+			f.prefix, disks, public)
+	}
+	return nil
 }
 
 // CheckIdxDir refuses a directory that is not there: the volumes would be opened without their index files.
