@@ -23,6 +23,7 @@ jobs:
           - databases
           - browser
           - clients
+          - blobs
           - commands
           - packages
           - helm

@@ -66,6 +66,9 @@ func toolParts() []*part {
 			target("clients", unit),
 		},
 	}, {
+		name: "blobs", about: "clients of SeaweedFS on full and coded volumes, behind nginx", tools: "debian-packages",
+		steps: []*step{target("blob-clients", long, in(cluster, "blob_clients")...)},
+	}, {
 		name: "commands", about: "the command line, the README, and single packages on real disks", tools: "debian-packages cluster-tools releases stores",
 		steps: []*step{
 			{name: "with the race detector", tier: integration, race: true, picks: []string{"..."}},
