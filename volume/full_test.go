@@ -104,6 +104,8 @@ func TestLogNearItsLimitAsksForAVacuum(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := run(t, func(c *Config) { c.Dirs = []storage.Directory{{Path: dir, MaxVolumes: 7}} })
-	n.put(fid, "y")
-	n.master.await(t, 0, func(b wire.Heartbeat) bool { return len(b.Disks) > 0 && b.Disks[0].NeedsVacuum == 3 })
+	// Only the first report counts. Later the server may also take the hole for damage in deleted blobs.
+	if first, _ := n.master.await(t, 0, func(b wire.Heartbeat) bool { return len(b.Disks) > 0 }); first.Disks[0].NeedsVacuum != 3 {
+		t.Errorf("the master hears %+v", first.Disks[0])
+	}
 }
