@@ -198,11 +198,13 @@ func (d *setDecision) recordTwins() bool {
 
 // nextColumn returns the data column to dissolve, or -1. A column that takes no deletes comes first. A draining disk frees no space, and comes last.
 func (d *setDecision) nextColumn() int {
+	// Two columns that take no deletes keep each other's deleted stripes alive. If those are damaged, neither column can be replaced.
+	waits := d.count(func(i int) bool { return d.isReported(i) && d.needsSuccessor(i) && d.placesFor(i, false) != nil }) > 0
 	var due []int
 	for position, c := range d.Set.Columns[:d.Set.Scheme.Data] {
 		// A repair comes first if it has a place, because no doubtful stripe can stop it.
 		rebuilds := (c.Target != "" || d.condition(position) >= damaged) && d.placesFor(position, false) != nil
-		if !rebuilds && (d.needsSuccessor(position) || d.condition(position) == intact) {
+		if !rebuilds && (d.needsSuccessor(position) || d.condition(position) == intact && !waits) {
 			due = append(due, position)
 		}
 	}

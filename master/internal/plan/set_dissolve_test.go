@@ -101,3 +101,12 @@ func TestCopiesOfASetNeedOneMoreServer(t *testing.T) {
 		}
 	}
 }
+
+func TestNoSecondColumnStopsTakingDeletes(t *testing.T) {
+	f := drainedSet(5)
+	f.Flag.Mode = state.Copies
+	f.Reports[0].Column.Phase, f.Set.Columns[0].Target, f.Set.Columns[0].Promised = wire.ColumnFormer, "0", 3
+	if setStepOf(f, TwinColumn) != nil || setStepOf(f, RebuildColumn) == nil {
+		t.Errorf("%+v", DecideSet(f).Steps)
+	}
+}
