@@ -71,7 +71,7 @@ func (d *simDisk) insertEmpty() {
 	d.store.mu.Lock()
 	defer d.store.mu.Unlock()
 	d.up, d.copies, d.shards, d.shardBytes, d.told = true, map[uint32]*simCopy{}, map[simShard]wire.Shard{}, 0, nil
-	d.beat = wire.Heartbeat{URL: d.name, Machine: d.machine, Incarnation: d.beat.Incarnation + 1, Shards: d.beat.Shards + 1}
+	d.beat = wire.Heartbeat{URL: d.name, Machine: d.machine, Columns: true, Incarnation: d.beat.Incarnation + 1, Shards: d.beat.Shards + 1}
 	if d.store.inRacks {
 		d.beat.Rack = d.machine
 	}
@@ -193,7 +193,7 @@ func (d *simDisk) report() {
 
 func (d *simDisk) adopt(config wire.VolumeConfig) (learned bool) {
 	c := d.copies[config.ID]
-	if c == nil || config.Epoch <= c.config.Epoch {
+	if c == nil || c.isColumn() || config.Epoch <= c.config.Epoch {
 		return false
 	}
 	if c.config, c.CopyEpoch, c.InSync = config, config.Epoch, slices.Contains(config.Members, d.name); c.InSync {
@@ -232,7 +232,17 @@ func (s *simStore) obey(host, path string, in, out any) (changed []*simDisk, err
 	if d == nil || !d.up {
 		return nil, syscall.ECONNREFUSED
 	}
+	if s.intercept != nil {
+		if err := s.intercept(d, in, out); err != nil {
+			return nil, err
+		}
+	}
 	switch order := in.(type) {
+	case *wire.ColumnCommand:
+		if out.(*wire.ColumnStatus).Error != "" {
+			return nil, nil
+		}
+		err = d.columnStep(order, out.(*wire.ColumnStatus))
 	case wire.CompareOrphan:
 		*out.(*wire.OrphanStatus) = wire.OrphanStatus{Verdict: wire.OrphanSuperseded}
 		return nil, nil
@@ -300,7 +310,7 @@ func (d *simDisk) create(order *wire.CreateVolume, info *wire.VolumeInfo) error 
 	if err := d.takes(order.Bytes, order.Reserve); err != nil {
 		return err
 	}
-	c := &simCopy{VolumeInfo: wire.VolumeInfo{ID: order.ID, Version: 3, ReplicaPlacement: placementOf(order.Replication)}}
+	c := &simCopy{VolumeInfo: wire.VolumeInfo{ID: order.ID, Version: 3, Column: order.Column, ReplicaPlacement: placementOf(order.Replication)}}
 	if d.copies[order.ID] = c; order.Config != nil {
 		d.adopt(*order.Config)
 	}

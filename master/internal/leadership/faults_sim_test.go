@@ -64,7 +64,7 @@ func (s *simStore) damage(d *simDisk, shards bool) {
 			shard.Damaged = true
 			d.shards[key] = shard
 			d.beat.Shards++
-		case !shards && c != nil:
+		case !shards && c != nil && !c.isColumn():
 			c.ReadOnlyCauses, c.healsAt = wire.ReadOnlyDamaged, s.Now().Add(5*s.Cfg.Pulse)
 		}
 	}
@@ -86,10 +86,10 @@ func (s *simStore) heal(v *state.Volume) {
 // a margin below the promise, and the drain must end.
 func TestFaultsDuringMoves(t *testing.T) {
 	t.Parallel()
-	kinds := []string{"copies", "disks", "machines", "racks"}
+	kinds := []string{"copies", "disks", "machines", "racks", "stripes", "dissolving"}
 	for _, kind := range kinds {
 		t.Run(kind, func(t *testing.T) {
-			if kind == "machines" || kind == "racks" {
+			if kind == "machines" || kind == "racks" || kind == "dissolving" {
 				thin.Omit(t)
 			}
 			seeded.Histories{Count: 1, Parts: len(kinds)}.Run(t, func(t *testing.T, seed uint64) {
@@ -108,6 +108,10 @@ func startForFaults(t *testing.T, r simRun, kind string) *simStore {
 		losses, volumes, machines = 2, 112, [][]int64{equal(7, 8)}
 	case "machines":
 		losses = 1
+	case "stripes":
+		losses, r.stripes = 1, true
+	case "dissolving":
+		losses, volumes, machines, r.stripes = 2, 96, [][]int64{equal(6, 8)}, true
 	case "racks":
 		change = func(c *node.Config) { c.DefaultReplication = blob.Placement{Racks: 1} }
 	}
@@ -142,9 +146,9 @@ func (s *simStore) drainUnderFaults() {
 	if down != nil {
 		s.resume(down)
 	}
-	s.rest()
+	s.endFaults()
 	s.wantWhole()
-	if view, name := s.Machine.View(), state.ServerID(leaving.name); view.VolumeCountOn(name)+view.ShardCountOn(name) > 0 {
+	if view, name := s.Machine.View(), state.ServerID(leaving.name); view.VolumeCountOn(name)+view.ShardCountOn(name)+view.ColumnCountOn(name) > 0 {
 		s.t.Errorf("the drain of %s is stuck\n%s", name, s)
 	}
 }

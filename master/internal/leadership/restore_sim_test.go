@@ -43,22 +43,22 @@ func (s *simStore) logs() (sizes []uint64) {
 // space is short: one volume at a time goes to the emptiest disk, gets its copies, and is encoded.
 func (s *simStore) restored() *simStore {
 	s.t.Helper()
-	twin := s.start(s.t, s.Losses(), s.limit, func(*node.Config) {}, s.hardware()...)
+	target := s.start(s.t, s.Losses(), s.limit, func(*node.Config) {}, s.hardware()...)
 	// The masters create empty volumes meanwhile. The highest id comes first, so that theirs are above all restored ones, as after a real restore.
 	sizes, sent := s.logs(), 0
-	twin.run(func() {
+	target.run(func() {
 		next := blob.VolumeID(len(sizes) - sent)
-		if v, known := twin.Machine.Volume(next + 1); sent > 0 && (!known || !twin.finish(v)) || next == 0 {
+		if v, known := target.Machine.Volume(next + 1); sent > 0 && (!known || !target.finish(v)) || next == 0 {
 			return
 		}
-		if twin.receive(next, sizes[sent]) {
+		if target.receive(next, sizes[sent]) {
 			sent++
 		}
 	})
-	if twin.wantWhole(); sent < len(sizes) {
-		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", sent, len(sizes), twin)
+	if target.wantWhole(); sent < len(sizes) {
+		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", sent, len(sizes), target)
 	}
-	return twin
+	return target
 }
 
 // receive gives a volume to the disk with the most free space, if that is enough.
@@ -94,7 +94,7 @@ func TestFullStoreFitsEqualDisks(t *testing.T) {
 	t.Parallel()
 	s := newSimStore(t, 2, 80, equal(5, 8))
 	s.fillTo(s.usable() * 95 / 100)
-	if twin := s.restored(); twin.data != s.data || twin.usable() < s.usable()*9/10 {
-		t.Errorf("%d of %d bytes are restored, and %d of %d are usable\n%s", twin.data, s.data, twin.usable(), s.usable(), twin)
+	if target := s.restored(); target.data != s.data || target.usable() < s.usable()*9/10 {
+		t.Errorf("%d of %d bytes are restored, and %d of %d are usable\n%s", target.data, s.data, target.usable(), s.usable(), target)
 	}
 }

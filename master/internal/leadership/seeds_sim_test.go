@@ -17,6 +17,8 @@ type simRun struct {
 	seed uint64
 	// parallel leaves the order of goroutines to Go.
 	parallel bool
+	// stripes says that clients write stripes whenever they get a set.
+	stripes bool
 	// history gets each command and heartbeat, unless it is nil.
 	history *[]string
 }
@@ -42,6 +44,7 @@ func TestSameSeedGivesTheSameHistory(t *testing.T) {
 	for name, live := range map[string]func(*testing.T, simRun){
 		"vacuums": deleteAsMuchAsIsWritten,
 		"copies":  func(t *testing.T, r simRun) { startForFaults(t, r, "copies").drainUnderFaults() },
+		"stripes": func(t *testing.T, r simRun) { startForFaults(t, r, "dissolving").drainUnderFaults() },
 		"shards":  func(t *testing.T, r simRun) { startForFaults(t, r, "machines").drainUnderFaults() },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,7 +66,7 @@ func TestSameSeedGivesTheSameHistory(t *testing.T) {
 // The other tests run one goroutine at a time, which hides the races between controllers from the race detector.
 func TestControllersInParallel(t *testing.T) {
 	t.Parallel()
-	for _, kind := range []string{"copies", "disks"} {
+	for _, kind := range []string{"copies", "disks", "stripes"} {
 		t.Run(kind, func(t *testing.T) {
 			s := startForFaults(t, simRun{seed: seeded.Seed(), parallel: true}, kind)
 			s.drainUnderFaults()

@@ -111,7 +111,7 @@ func liveRandomly(t *testing.T, seed uint64) {
 		machines[i%len(machines)] = append(machines[i%len(machines)], sizes[rng.IntN(len(sizes))])
 	}
 	t.Logf("-survive=%d on %v", losses, machines)
-	s := simRun{seed: seed}.start(t, losses, sizeLimit(max(*simVolumes, 16*count), machines), func(*node.Config) {}, machines...)
+	s := simRun{seed: seed, stripes: seed%2 == 0}.start(t, losses, sizeLimit(max(*simVolumes, 16*count), machines), func(*node.Config) {}, machines...)
 	s.fillTo(s.usable() * (70 + rng.Int64N(30)) / 100)
 	for range 4 {
 		switch d := s.disks[rng.IntN(len(s.disks))]; rng.IntN(7) {
@@ -140,7 +140,7 @@ func liveRandomly(t *testing.T, seed uint64) {
 			s.remove(0.1 + 0.4*rng.Float64())
 			s.rest()
 		case 6:
-			if s.data < s.usable()*95/100 {
+			if s.data < s.usable()*95/100 && !s.stripes {
 				t.Log("restore onto equal disks")
 				s = s.restored()
 			}

@@ -46,6 +46,11 @@ type simStore struct {
 	working   int               // long steps in progress
 	data      int64             // that clients have stored, and not deleted
 	arrived   map[uint32]int    // counts the copies and shards that were written for each volume
+	sets      map[uint64]*simSet
+	striped   map[string]int64 // the bytes that were written as stripes, by scheme
+
+	// intercept sees each command before its server does, unless it is nil. An error is the server's response.
+	intercept func(d *simDisk, in, out any) error
 
 	inRacks bool                 // each machine has a rack of its own
 	delayed map[string]time.Time // see isLate; nil if all commands are obeyed at once
@@ -78,6 +83,7 @@ func startSimStore(t *testing.T, losses int, limit int64, change func(*node.Conf
 
 func (r simRun) start(t *testing.T, losses int, limit int64, change func(*node.Config), machines ...[]int64) *simStore {
 	s := &simStore{simRun: r, t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}, arrived: map[uint32]int{}}
+	s.sets, s.striped = map[uint64]*simSet{}, map[string]int64{}
 	s.rng = rand.New(rand.NewPCG(r.seed, 2))
 	clock, random := termtest.Clock(asynctest.NewSerial(r.seed)), rand.NewPCG(r.seed, 3).Uint64
 	if r.parallel {
@@ -96,6 +102,9 @@ func (r simRun) start(t *testing.T, losses int, limit int64, change func(*node.C
 		change(&n.Cfg)
 		s.inRacks = n.Cfg.DefaultReplication.Racks > 0
 	})
+	if _, err := node.Propose(s.Ctx, s.Store, state.SetClusterID(state.ClusterID{1})); err != nil { // shared tables need it
+		t.Fatal(err)
+	}
 	if losses > 0 {
 		s.record(state.Survive{Losses: losses})
 	}
@@ -152,6 +161,11 @@ func (s *simStore) pulse() {
 
 // put stores some bytes as a gateway does, and returns how many. It returns 0 if the masters have no volume.
 func (s *simStore) put(bytes int64) int64 {
+	if s.stripes {
+		if stored, later := s.putStripe(bytes); stored > 0 || later {
+			return stored
+		}
+	}
 	wish := allocate.Wish{Count: 1, Key: topology.LayoutKey{Placement: s.DefaultPlacement()}}
 	for range 16 {
 		target, err := s.leader.Allocate.Pick(wish, true)
@@ -277,6 +291,7 @@ func (s *simStore) remove(share float64) {
 		}
 		s.data -= int64(gone)
 	}
+	s.removeStripes(share)
 }
 
 func (s *simStore) lose(d *simDisk) {
@@ -353,7 +368,7 @@ func (s *simStore) whole() (err error) {
 			}
 		}
 	}
-	return err
+	return errors.Join(err, s.wholeSets())
 }
 
 func (s *simStore) wantWhole() {
@@ -380,6 +395,9 @@ func (s *simStore) String() string {
 	kinds := map[string]int{}
 	for _, v := range status.Volumes {
 		kinds[fmt.Sprintf("%s %s %.150s %.200s", v.State, v.Scheme, v.Waits, v.Failure)]++
+	}
+	for _, set := range s.leader.Redundancy.Sets.Describe(0) {
+		kinds[fmt.Sprintf("stripes, %s %s %.250s", set.State, set.Scheme, set.Doing)] += set.Volumes
 	}
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
 		fmt.Fprintf(&b, "%d volumes: %s\n", kinds[kind], kind)

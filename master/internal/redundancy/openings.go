@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -238,7 +237,7 @@ func (o *Openings) create(set *state.Set) error {
 	if err != nil {
 		return err
 	}
-	set.ID, set.First = max(rand.Uint64(), 1), ids.First
+	set.ID, set.First = max(t.Random(), 1), ids.First
 	o.claim(ids.First, true)
 	defer o.claim(ids.First, false)
 	if set, err = o.sets.write(set); err != nil {
