@@ -102,7 +102,8 @@ var floors = []floor{
 	masterPart("async/...", "async"),
 	masterPart("shared", "async"),
 	masterPart("node", "async", "shared"),
-	masterPart("plan", "node"),
+	masterPart("place", "node"),
+	masterPart("plan", "node", "place"),
 	masterPart("keylease", "async", "node"),
 	masterPart("term/...", "async/...", "node", "term"),
 	controller("recovery", "keylease"),
@@ -223,7 +224,7 @@ func s3Handlers(name string, uses ...string) floor {
 
 // controller is masterPart for a package that works within a term.
 func controller(name string, uses ...string) floor {
-	f := masterPart(name, append(uses, "async", "shared", "node", "plan", "term")...)
+	f := masterPart(name, append(uses, "async", "shared", "node", "place", "plan", "term")...)
 	f.tests = []string{"master/internal/term/termtest", "master/internal/async/asynctest"}
 	return f
 }

@@ -10,7 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/node"
-	"weed/master/internal/plan"
+	"weed/master/internal/place"
 	"weed/topology"
 )
 
@@ -136,7 +136,7 @@ func (s *slotSurvey) whyNone() string {
 
 // machinesLacking says which machines or disks the first rack with named machines lacks for a placement, or returns "".
 func (al *Controller) machinesLacking(s *slotSurvey, p blob.Placement) string {
-	if len(s.named) == 0 || p.DataCenters+p.Racks > 0 && plan.MachineRule(al.term.Tree.Machines(), p, s.named[0].DataCenter, s.named[0].Rack) == "" {
+	if len(s.named) == 0 || p.DataCenters+p.Racks > 0 && place.MachineRule(al.term.Tree.Machines(), p, s.named[0].DataCenter, s.named[0].Rack) == "" {
 		return ""
 	}
 	first := s.named[0]
@@ -149,7 +149,7 @@ func (al *Controller) machinesLacking(s *slotSurvey, p blob.Placement) string {
 			}
 		}
 	}
-	if rule := plan.MachineRule(al.term.Tree.Machines(), p, first.DataCenter, first.Rack); rule != "" {
+	if rule := place.MachineRule(al.term.Tree.Machines(), p, first.DataCenter, first.Rack); rule != "" {
 		return fmt.Sprintf("%s. Machines with free slots there: %s. Start the other machines, or give them a disk with free slots", rule, some(machines))
 	}
 	return fmt.Sprintf("Each copy needs a disk of its own, and the machine %s has free slots on %d. Add or replace a disk", first.Machine, disks)

@@ -8,6 +8,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/internal/plan"
 	"weed/master/state"
 	"weed/topology"
@@ -91,7 +92,7 @@ func (u *usage) addPieces(f *plan.Facts) (counted bool) {
 	share := 0.0
 	for i := range f.Members {
 		m := &f.Members[i]
-		if s := f.Server(m.Name); m.Reported || s.Up && s.Presence < plan.Unknown { // a new leader assumes that copy
+		if s := f.Server(m.Name); m.Reported || s.Up && s.Presence < place.Unknown { // a new leader assumes that copy
 			m.Collection = f.Volume.Collection
 			u.addCopy(m.Name, m.VolumeInfo, f.Volume, !counted)
 			if counted = true; m.Code != 0 {

@@ -30,13 +30,13 @@ func (d *decision) noteCodeBacklog() {
 	policy, _ := d.PolicyOf(d.Volume)
 	d.Expanded = code.Scheme.Data != 0 && policy.Mode != state.Copies && d.first(func(m *Member) bool { return m.Reported && m.Code == 0 }) != nil
 	d.Encodes = d.Wait != ForOperator && (slices.ContainsFunc(d.Steps, IsCompaction) ||
-		d.Trouble == "" && (!idle || d.Wait.IsQueued() || d.record.Sealed && code.ID == 0 && d.Waits != waitsForGroup))
+		d.Trouble.Reason == "" && (!idle || d.Wait.IsQueued() || d.record.Sealed && code.ID == 0 && d.Waits != waitsForGroup))
 	if d.frees {
 		d.Frees = d.plainClaims()
 	}
 	b := Backlog{Kind: wire.WorkEncoding, Bytes: d.liveBytes()}
 	switch blocked := d.Wait == ForOperator || d.Wait == ForMemberSpace && idle; {
-	case code.ID != 0 && d.Trouble != "":
+	case code.ID != 0 && d.Trouble.Reason != "":
 		if b.Kind, b.Bytes = wire.WorkRepair, uint64(d.Missing)*d.shardBytes(code); d.Margin < 0 && idle {
 			b.Stuck = "too few of its shards are left: bring back the missing disks or servers"
 		} else if d.stuck {

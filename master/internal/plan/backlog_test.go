@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/place"
 )
 
 func TestStuckWork(t *testing.T) {
@@ -14,11 +15,13 @@ func TestStuckWork(t *testing.T) {
 		stuck  string
 	}{
 		"whole":              {func(*Facts) {}, "", ""},
-		"a shard is rebuilt": {func(f *Facts) { f.Shards, f.Servers[2].Presence = f.Shards[:2], Gone }, wire.WorkRepair, ""},
-		"no place for a shard": {func(f *Facts) { f.Shards, f.Servers[2].Presence, f.Servers[3].Presence = f.Shards[:2], Gone, Gone },
+		"a shard is rebuilt": {func(f *Facts) { f.Shards, f.Servers[2].Presence = f.Shards[:2], place.Gone }, wire.WorkRepair, ""},
+		"no place for a shard": {func(f *Facts) {
+			f.Shards, f.Servers[2].Presence, f.Servers[3].Presence = f.Shards[:2], place.Gone, place.Gone
+		},
 			wire.WorkRepair, "Start another volume server"},
 		"too few shards":       {func(f *Facts) { f.Shards = f.Shards[:1] }, wire.WorkRepair, "bring back the missing disks"},
-		"no place for a drain": {func(f *Facts) { f.Servers[2].Draining, f.Servers[3].Presence = true, Gone }, wire.WorkDrain, "can take shard 2"},
+		"no place for a drain": {func(f *Facts) { f.Servers[2].Draining, f.Servers[3].Presence = true, place.Gone }, wire.WorkDrain, "can take shard 2"},
 		"no space for more parity": {func(f *Facts) {
 			third := f.Members[0]
 			third.Name, f.Volume.Placement.Servers, f.Servers[0].Free.Work = "s2", 2, 0

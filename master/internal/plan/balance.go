@@ -7,6 +7,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -26,16 +27,15 @@ type ShardMove struct {
 
 // side is a server as the planned moves leave it.
 type side struct {
-	*Server
+	*place.Server
 	surplus space.Surplus
 }
 
 // sides returns the servers that take data, the fullest first.
 func (c *Cluster) sides() (sides []side) {
-	pool, taking, _ := c.pool(func(s *Server) int64 { return s.Free.Final() })
-	schemes := c.schemesFor(c.Default)
-	if first := slices.IndexFunc(schemes, func(s state.Scheme) bool { return s.Shards() <= len(taking) }); first >= 0 {
-		for i, surplus := range pool.Surpluses(c.layoutOf(schemes[first], c.Default)) {
+	pool, taking, _ := c.Pool(func(s *place.Server) int64 { return s.Free.Final() })
+	if schemes := c.Rule(c.Default).Possible(c.Flag, len(taking)); len(schemes) > 0 {
+		for i, surplus := range pool.Surpluses(c.Rule(c.Default).Layout(schemes[0])) {
 			sides = append(sides, side{taking[i], surplus})
 		}
 	}
@@ -115,7 +115,7 @@ func movableColumns(sets []*SetFacts) map[state.ServerID][]*SetFacts {
 }
 
 // mayBalance reports whether a shard belongs to a volume at rest, and may go to a server.
-func (f *Facts) mayBalance(s Shard, to *Server) bool {
+func (f *Facts) mayBalance(s Shard, to *place.Server) bool {
 	code := f.Volume.Coding().Code
 	return code.ID == s.Code && s.Number >= 0 && slices.Index(code.Holders, s.On) == s.Number && f.condition(&code, s.Number) == intact &&
 		f.all(func(m *Member) bool { return m.Code == code.ID }) && !f.Memory.Avoids(to.Name) && f.mayTake(&code, s.Number, to)

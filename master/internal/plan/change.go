@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 )
 
 // change takes the next step towards the placement that the record wants, and returns a lasting obstacle. These are the steps:
@@ -21,15 +22,15 @@ import (
 //  5. The record says that the change is finished.
 func (d *decision) change() error {
 	d.Unfinished = true
-	if m := d.first(func(m *Member) bool { return d.byName[m.Name] == nil }); m != nil { // its rack is not known
+	if m := d.first(func(m *Member) bool { return d.ByName[m.Name] == nil }); m != nil { // its rack is not known
 		return fmt.Errorf("%s has not reported since the masters lost their records", m.Name)
 	}
 	v, keep := d.Volume, d.keepers(d.Volume.Change.Wanted)
 	if len(keep) < v.Change.Wanted.Copies() {
-		return d.addFor(wish{spread: v.Change.Wanted, beside: keep})
+		return d.addFor(place.Wish{Spread: v.Change.Wanted, Beside: keep})
 	}
 	keeper := func(is func(*Member) bool) *Member {
-		return d.first(func(m *Member) bool { return is(m) && slices.Contains(keep, d.Server(m.Name).location()) })
+		return d.first(func(m *Member) bool { return is(m) && slices.Contains(keep, d.Server(m.Name).Location()) })
 	}
 	switch down := d.first(func(m *Member) bool { return !d.Server(m.Name).Up }); {
 	case down != nil:
@@ -80,7 +81,7 @@ func (f *Facts) hasOldPlacement(m *Member) bool {
 }
 
 // addFor begins one more copy for the wanted placement.
-func (d *decision) addFor(w wish) error {
+func (d *decision) addFor(w place.Wish) error {
 	switch primary := &d.Members[0]; {
 	case d.Warming && !primary.Reported:
 		return nil
@@ -98,7 +99,7 @@ func (d *decision) addFor(w wish) error {
 	if err == nil || d.Warming {
 		return nil
 	}
-	if i := slices.IndexFunc(d.Servers, func(s *Server) bool { return d.hasFailedOn(s.Name) }); i >= 0 {
+	if i := slices.IndexFunc(d.Servers, func(s *place.Server) bool { return d.hasFailedOn(s.Name) }); i >= 0 {
 		return fmt.Errorf("a copy to %s has failed, and is tried again within %s: see the master's log", d.Servers[i].Address, avoidTime)
 	}
 	return d.explainNoPlace(err, w)
@@ -106,33 +107,33 @@ func (d *decision) addFor(w wish) error {
 
 // RehearseChange adds a volume's way to a placement to a plan. The error is ErrRefused if a new copy has no place.
 func (f *Facts) RehearseChange(p blob.Placement, sum *client.CopiesPlan) error {
-	now, w := f.Volume.Placement, wish{spread: p, beside: f.keepers(p)}
+	now, w := f.Volume.Placement, place.Wish{Spread: p, Beside: f.keepers(p)}
 	sum.Volumes++
-	sum.CopyBytes += uint64(f.CopyBytes()) * uint64(p.Copies()-len(w.beside))
-	sum.FreeBytes += uint64(f.CopyBytes()) * uint64(len(f.Members)-len(w.beside))
+	sum.CopyBytes += uint64(f.CopyBytes()) * uint64(p.Copies()-len(w.Beside))
+	sum.FreeBytes += uint64(f.CopyBytes()) * uint64(len(f.Members)-len(w.Beside))
 	if f.Volume.Wanted() == p { // it was checked and confirmed when it was requested
 		return nil
 	}
 	if p.DataCenters < now.DataCenters || p.DataCenters+p.Racks < now.DataCenters+now.Racks || p.Copies() < now.Copies() {
 		sum.Weakened++
 	}
-	for next := w; len(next.beside) < p.Copies(); {
+	for next := w; len(next.Beside) < p.Copies(); {
 		places, err := f.placesForCopy(next)
 		if err != nil {
 			return fmt.Errorf("%w: volume %d: %w. Nothing was changed", node.ErrRefused, f.ID, f.explainNoPlace(err, w))
 		}
 		f.assume(piece{on: nowhere}, places[0])
-		next.beside = append(slices.Clip(next.beside), places[0].location())
+		next.Beside = append(slices.Clip(next.Beside), places[0].Location())
 	}
 	return nil
 }
 
 // explainNoPlace says what to do about an error of placesForCopy.
-func (f *Facts) explainNoPlace(err error, w wish) error {
+func (f *Facts) explainNoPlace(err error, w place.Wish) error {
 	if errors.Is(err, node.ErrNoSpace) {
 		return errors.New("the disks that may take the new copies have too little free space: add a disk or a volume server, or delete data and wait for its vacuum")
 	}
-	p := w.spread
+	p := w.Spread
 	var needs []string
 	if p.DataCenters > 0 {
 		needs = append(needs, fmt.Sprintf("in %d data centers", p.DataCenters+1))
@@ -144,11 +145,11 @@ func (f *Facts) explainNoPlace(err error, w wish) error {
 		needs = append(needs, fmt.Sprintf("on %d servers of one rack", p.Servers+1))
 	}
 	var has []string
-	for _, at := range w.beside {
+	for _, at := range w.Beside {
 		has = append(has, fmt.Sprintf("%s (%s/%s)", at.URL, at.DataCenter, at.Rack))
 	}
 	advice := ". Start more volume servers (-dataCenter, -rack), raise their -max, or volume.move the volume"
-	if hint := f.machineHint(w); hint != "" {
+	if hint := f.MachineHint(w); hint != "" {
 		advice = ": " + hint
 	}
 	if len(f.Orphans) > 0 {

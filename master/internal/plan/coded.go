@@ -8,6 +8,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/disk/iosched"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -37,14 +38,14 @@ func (f *Facts) listed(code *state.Code, number int) *Shard {
 	return nil
 }
 
-func (f *Facts) conditionOn(at *Server, code *state.Code, number int) condition {
+func (f *Facts) conditionOn(at *place.Server, code *state.Code, number int) condition {
 	s := f.listed(code, number)
 	switch {
-	case at.Presence == Unknown:
+	case at.Presence == place.Unknown:
 		return unlisted
-	case at.Presence == Away && !at.Draining:
+	case at.Presence == place.Away && !at.Draining:
 		return absent
-	case at.Presence != Ready || s == nil:
+	case at.Presence != place.Ready || s == nil:
 		return lost
 	case s.Damaged:
 		return damaged
@@ -137,7 +138,7 @@ func (c *coded) leaves(number int) bool {
 func (c *coded) others() []Shard {
 	return slices.DeleteFunc(slices.Clone(c.Shards), func(s Shard) bool {
 		return s.Code != c.code.ID || s.Number < 0 || s.Number >= len(c.code.Holders) || c.code.Holders[s.Number] == s.On ||
-			c.Server(s.On).Presence != Ready
+			c.Server(s.On).Presence != place.Ready
 	})
 }
 
@@ -273,19 +274,20 @@ func (c *coded) explain() {
 		}
 	}
 	slices.Sort(where)
-	c.MissingOn = where
-	c.Trouble = fmt.Sprintf("it has %d of its %d shards", len(c.conditions)-c.Missing, len(c.conditions))
+	c.Trouble.Kind, c.Trouble.Servers = wire.TroubleShardMissing, where
+	c.Trouble.Reason = fmt.Sprintf("it has %d of its %d shards", len(c.conditions)-c.Missing, len(c.conditions))
 	if len(where) > 0 {
-		c.Trouble += fmt.Sprintf(" (missing or damaged on %s)", strings.Join(where, ", "))
+		c.Trouble.Reason += fmt.Sprintf(" (missing or damaged on %s)", strings.Join(where, ", "))
 	}
 	switch {
 	case c.Margin < 0:
-		c.Trouble += fmt.Sprintf(", but needs %d, so some blobs can't be read: start those servers again with their directories", c.code.Scheme.Data)
+		c.Trouble.Kind = wire.TroubleTooFewShards
+		c.Trouble.Reason += fmt.Sprintf(", but needs %d, so some blobs can't be read: start those servers again with their directories", c.code.Scheme.Data)
 	case c.stuck && c.Machines != nil:
-		c.Trouble += ", and no other disk can take a shard: start those servers again, or add or replace a disk of their machines"
+		c.Trouble.Reason += ", and no other disk can take a shard: start those servers again, or add or replace a disk of their machines"
 	case c.stuck:
-		c.Trouble += ", and no other volume server can take a shard: start those servers again, or add a volume server"
+		c.Trouble.Reason += ", and no other volume server can take a shard: start those servers again, or add a volume server"
 	default:
-		c.Trouble += ": all blobs can be read, and the masters rebuild the shards that do not come back"
+		c.Trouble.Reason += ": all blobs can be read, and the masters rebuild the shards that do not come back"
 	}
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"weed/internal/blob"
-	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -82,8 +82,6 @@ func (d *decision) returning() *topology.Stray {
 	return new(Best(copies))
 }
 
-func (f *Facts) lostEnd() bool { return f.Members[0].Causes().Has(wire.ReadOnlyLostEnd) }
-
 // whyNoSource says why the primary can't fill a new copy, or nil.
 func (f *Facts) whyNoSource() error {
 	switch {
@@ -102,7 +100,7 @@ func (f *Facts) addMissing(why Purpose) (Step, error) {
 	t := Transfer{Why: why}
 	places, err := f.placesFor(piece{on: nowhere, state: lost})
 	for i := 0; err != nil && f.Volume.Placement.Servers > 0 && i < len(f.Members); i++ {
-		t.leftRack = f.Server(f.Members[i].Name).rack()
+		t.leftRack = f.Server(f.Members[i].Name).Site()
 		if w, ok := f.outside(t.leftRack); ok {
 			places, err = f.placesForCopy(w)
 		}
@@ -122,7 +120,7 @@ func (f *Facts) leaving() (state.ServerID, Purpose) {
 	if m := f.first(func(m *Member) bool { return f.Server(m.Name).Draining }); m != nil {
 		return m.Name, ForDrain
 	}
-	if m := f.first(func(m *Member) bool { return f.Server(m.Name).rack() == f.Memory.leftRack }); m != nil {
+	if m := f.first(func(m *Member) bool { return f.Server(m.Name).Site() == f.Memory.leftRack }); m != nil {
 		if _, ok := f.outside(f.Memory.leftRack); ok {
 			return m.Name, forSpread
 		}
@@ -155,9 +153,9 @@ func (d *decision) moveLeaving() {
 // byWorth returns the members, the most valuable first: the primary, unless its copy is damaged or is being drained.
 func (f *Facts) byWorth() (all []topology.Location) {
 	for _, m := range slices.SortedStableFunc(slices.Values(f.Members), func(a, b Member) int {
-		return cmp.Or(firstIf(!a.isDamaged(), !b.isDamaged()), firstIf(!f.Server(a.Name).Draining, !f.Server(b.Name).Draining))
+		return cmp.Or(place.FirstIf(!a.isDamaged(), !b.isDamaged()), place.FirstIf(!f.Server(a.Name).Draining, !f.Server(b.Name).Draining))
 	}) {
-		all = append(all, f.Server(m.Name).location())
+		all = append(all, f.Server(m.Name).Location())
 	}
 	return all
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -73,14 +74,14 @@ func TestDrainDoesNotWaitForTheEndOfAChange(t *testing.T) {
 func TestTransferToADeadServerMakesWayForTheRepair(t *testing.T) {
 	for name, c := range map[string]struct {
 		transfer    Transfer
-		target      Presence
+		target      place.Presence
 		lacks, ends bool
 	}{
-		"a repair, to a server that restarts":       {Transfer{Why: ForRepair}, Away, true, false},
-		"a repair, to a server that is gone":        {Transfer{Why: ForRepair}, Gone, true, true},
-		"a drain, to a server that restarts":        {Transfer{Why: ForDrain, From: "s1"}, Away, false, false},
-		"a drain, to a server that is gone":         {Transfer{Why: ForDrain, From: "s1"}, Gone, false, true},
-		"a drain whose old member has left already": {Transfer{Why: ForDrain, From: "s1"}, Away, true, true},
+		"a repair, to a server that restarts":       {Transfer{Why: ForRepair}, place.Away, true, false},
+		"a repair, to a server that is gone":        {Transfer{Why: ForRepair}, place.Gone, true, true},
+		"a drain, to a server that restarts":        {Transfer{Why: ForDrain, From: "s1"}, place.Away, false, false},
+		"a drain, to a server that is gone":         {Transfer{Why: ForDrain, From: "s1"}, place.Gone, false, true},
+		"a drain whose old member has left already": {Transfer{Why: ForDrain, From: "s1"}, place.Away, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := factsOf("a1 a1d a1 a1", "001", "off")

@@ -6,6 +6,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -31,6 +32,15 @@ func Decide(f *Facts) Outlook {
 		d.end(nil)
 	}
 	d.Steps = append(d.Steps, ofCode...)
+	unlisted := func(name state.ServerID) bool { return f.Server(name).Presence == place.Unknown }
+	d.Unsure = !f.Blind && (slices.ContainsFunc(d.record.Code.Holders, unlisted) ||
+		slices.ContainsFunc(f.Shards, func(s Shard) bool { return unlisted(s.On) }) || d.Waits != "" && f.AwaitsLists())
+	if d.Urgency = (Urgency{lacks: f.Volume != nil && (d.Missing > 0 || f.lacksMember()), begun: d.record.Sealed}); d.Urgency.lacks {
+		_, d.Urgency.margin = f.survives()
+	}
+	if f.Tight {
+		d.Urgency.gainBytes = f.gainBytes()
+	}
 	return d.Outlook
 }
 
@@ -55,8 +65,6 @@ func (d *decision) tendCode() {
 		d.encode()
 	}
 }
-
-func (d *decision) add(s Step) { d.Steps = append(d.Steps, s) }
 
 // write adds the step that replaces the record. The step fails if the record or the group has changed since this decision.
 func (d *decision) write(next state.Erasure, placement blob.Placement, doing string) {
@@ -104,7 +112,8 @@ func (d *decision) adopt(m *Member) {
 		return
 	}
 	if code.Scheme.Data == 0 {
-		d.Margin, d.Trouble = -1, "its blobs are in shards, but no volume server that is up has any of them: start the servers that held them"
+		d.Margin, d.Trouble.Kind = -1, wire.TroubleTooFewShards
+		d.Trouble.Reason = "its blobs are in shards, but no volume server that is up has any of them: start the servers that held them"
 		return
 	}
 	code.Holders = make([]state.ServerID, code.Scheme.Shards())

@@ -10,6 +10,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -17,24 +18,24 @@ import (
 // factsOf returns a quiet volume on the first servers. Each place is a data center and a rack. A third letter says that the server is
 // away, gone, old, draining or full.
 func factsOf(places, replication, policy string) *Facts {
-	f := &Facts{Cluster: &Cluster{byName: map[state.ServerID]*Server{}, Now: time.Unix(1e9, 0), After: time.Hour, SizeLimitBytes: 1 << 30,
+	f := &Facts{Cluster: &Cluster{Now: time.Unix(1e9, 0), After: time.Hour, Map: place.Map{ByName: map[state.ServerID]*place.Server{}, SizeLimitBytes: 1 << 30},
 		GarbageThreshold: 0.3}, ID: 7, Turn: true, MayExpand: true, NewCode: 1,
 		Volume: &state.Volume{ID: 7, Layout: state.Layout{DiskVersion: 3}, State: state.Writable, Epoch: 1, Group: state.Group{Primary: "s0"}}}
 	f.Flag, _ = state.ParsePolicy(policy)
 	f.Volume.Placement, _ = blob.ParsePlacement(replication)
 	for i, at := range strings.Fields(places) {
 		name, how := state.ServerID(fmt.Sprint("s", i)), at[2:]
-		s := &Server{Name: name, Address: string(name), DataCenter: at[:1], Rack: at[1:2], Presence: Ready, Codes: how != "o", Draining: how == "d",
+		s := &place.Server{Name: name, Address: string(name), DataCenter: at[:1], Rack: at[1:2], Presence: place.Ready, Codes: how != "o", Draining: how == "d",
 			FreeSlots: 1, Free: space.Free{Spare: 1 << 32, Work: 1 << 32, Volume: 1 << 30}}
 		switch how {
 		case "a":
-			s.Presence = Away
+			s.Presence = place.Away
 		case "g":
-			s.Presence = Gone
+			s.Presence = place.Gone
 		case "f":
 			s.Free.Spare, s.Free.Work = 1000, 1000
 		}
-		f.Servers, f.byName[name] = append(f.Servers, s), s
+		f.Servers, f.ByName[name] = append(f.Servers, s), s
 		if i < f.Volume.Copies() {
 			f.Volume.Members = append(f.Volume.Members, name)
 			f.Members = append(f.Members, Member{name, true, wire.VolumeInfo{SizeBytes: 1 << 20, FileCount: 5, CopyEpoch: 1, InSync: true}})
@@ -128,11 +129,11 @@ func codedFacts() *Facts {
 }
 
 func TestStepsOfACodedVolume(t *testing.T) {
-	lose := func(p Presence) func(*Facts) {
+	lose := func(p place.Presence) func(*Facts) {
 		return func(f *Facts) { f.Shards, f.Servers[2].Presence = f.Shards[:2], p }
 	}
 	// The code was chosen while the fourth server was missing.
-	weak := func(fourth Presence) func(*Facts) {
+	weak := func(fourth place.Presence) func(*Facts) {
 		return func(f *Facts) {
 			f.Flag.Mode, f.Volume.Erasure.Code.ID, f.Members[0].Code, f.Members[1].Code, f.Servers[3].Presence = state.Auto, 8, 8, 8, fourth
 			for i := range f.Shards {
@@ -154,8 +155,8 @@ func TestStepsOfACodedVolume(t *testing.T) {
 	}{
 		"whole":                     {func(*Facts) {}, ""},
 		"auto would choose 3+1":     {func(f *Facts) { f.Flag.Mode = state.Auto }, ""},
-		"a missing server is back":  {weak(Ready), "compacting it for the scheme 3+1"},
-		"it is still missing":       {weak(Gone), ""},
+		"a missing server is back":  {weak(place.Ready), "compacting it for the scheme 3+1"},
+		"it is still missing":       {weak(place.Gone), ""},
 		"full, a fifth is garbage":  {full(1<<20/5, 1<<20), "vacuuming it"},
 		"full, one blob is garbage": {full(1000, 1<<20), ""},
 		"full, and no reserve":      {full(1<<20/5, 1<<19), ""},
@@ -167,13 +168,13 @@ func TestStepsOfACodedVolume(t *testing.T) {
 			"moving its index from s0 to a disk with space for a vacuum"},
 		"the store takes nothing": {func(f *Facts) { full(1<<20/100, 1<<20)(f); f.Refusing = true }, "vacuuming it"},
 		"a holder is drained, and no other server is left": {func(f *Facts) {
-			f.Servers[2].Draining, f.Servers[3].Presence = true, Gone
+			f.Servers[2].Draining, f.Servers[3].Presence = true, place.Gone
 		}, ""},
 		"nearly empty":          {func(f *Facts) { f.Members[0].LogLength, f.Members[1].LogLength = 1<<23, 1<<23 }, "compacting it, because it is nearly empty"},
-		"a holder is away":      {lose(Away), ""},
-		"a list is unknown":     {lose(Unknown), ""},
-		"a holder is gone":      {lose(Gone), "rebuilding shard 2 on s3"},
-		"a holder is empty":     {lose(Ready), "rebuilding shard 2 on s2"},
+		"a holder is away":      {lose(place.Away), ""},
+		"a list is unknown":     {lose(place.Unknown), ""},
+		"a holder is gone":      {lose(place.Gone), "rebuilding shard 2 on s3"},
+		"a holder is empty":     {lose(place.Ready), "rebuilding shard 2 on s2"},
 		"a shard is damaged":    {func(f *Facts) { f.Shards[1].Damaged = true }, "rebuilding shard 1 on s1"},
 		"too many are lost":     {func(f *Facts) { f.Shards = f.Shards[:2]; f.Shards[1].Code = 8 }, ""},
 		"garbage":               {func(f *Facts) { f.Members[0].DeletedByteCount = 1 << 19 }, "vacuuming it"},

@@ -8,9 +8,12 @@ import (
 
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
+
+// This file has the grounds for each deletion. The runner asks again just before it deletes.
 
 var (
 	// ErrAhead says that a copy may be neither overwritten nor deleted.
@@ -20,19 +23,18 @@ var (
 	errLags      = errors.New("is not in sync yet")
 )
 
-// mayDelete returns nil if a piece may be deleted now, or may be left out of its group if it is a member. Every step that removes a piece
-// comes from here, and the leader asks again just before it deletes.
+// mayDelete returns nil if a copy or a shard may be deleted now, or may be left out of its group if it is a member.
 func (d *decision) mayDelete(p piece) error {
 	if p.code == 0 {
 		return d.mayDeleteCopy(p.on)
 	}
-	if p.on.Presence != Ready || !d.isSpareShard(p) {
+	if p.on.Presence != place.Ready || !d.isSpareShard(p) {
 		return errNeeded
 	}
 	return nil
 }
 
-func (d *decision) mayDeleteCopy(on *Server) error {
+func (d *decision) mayDeleteCopy(on *place.Server) error {
 	t, o := &d.Memory.Transfer, d.OrphanOn(on.Name)
 	keeps := d.Volume.Copies() // the members that have to be left
 	switch {
@@ -151,11 +153,104 @@ func (f *Facts) orphanNeeds(code uint64) bool {
 
 // deleteShards deletes duplicates, and the shards of retired codes, of lost drafts and of deleted volumes.
 func (d *decision) deleteShards() {
+	var witnesses []state.ServerID
+	// A member may have obeyed an earlier order since its last report, or an order of masters that have lost their records.
+	if d.Volume != nil && d.Volume.State != state.Deleting {
+		witnesses = d.Volume.Members
+	}
 	for _, s := range d.Shards {
 		if at := d.Server(s.On); s.Code != 0 && d.mayDelete(piece{code: s.Code, number: s.Number, on: at}) == nil {
-			d.add(Step{Action: Send, Server: s.On, Confirm: d.Volume != nil && d.Volume.State != state.Deleting,
+			d.add(Step{Action: Send, Server: s.On, Witnesses: witnesses,
 				Doing: fmt.Sprintf("deleting an unused shard on %s", at.Address),
 				Order: wire.ErasureOrder{Step: wire.StepDelete, ID: s.ID, Code: s.Code, Number: s.Number}})
 		}
+	}
+}
+
+// deleteSpare deletes the record and the columns of a set, as far as no stripe needs them. It lists the leftovers.
+func (d *setDecision) deleteSpare() {
+	if what := d.whySpare(); what != "" {
+		d.add(Step{Action: RemoveSet, Doing: "deleting " + what, Orders: d.emptyColumns(), Witnesses: d.witnesses(), basis: d.Set})
+	}
+	for i := range d.Reports {
+		switch r := &d.Reports[i]; {
+		case d.isSpareColumn(r):
+			s := d.command(DiscardColumn, r, wire.StepDiscard, wire.ColumnFormer, "deleting the former")
+			if s.basis = d.Set; !slices.Contains(d.Removed, r.Column.Set) { // no report can bring a removed set back
+				s.Witnesses = d.witnesses()
+			}
+		case d.Set == nil || r.Column.Set != d.Set.ID || d.restsOnGuess():
+			d.keep(r.Column.Set, r.SizeBytes)
+		}
+	}
+}
+
+// whySpare describes a set whose record may be removed. It returns "" for any other set.
+func (d *setDecision) whySpare() string {
+	hasReported := func(i int) bool { return d.holder(i).Presence >= place.Unknown || d.holder(i).Loss != node.NotLost }
+	switch {
+	case d.Set != nil && d.Set.State == state.Creating && !d.holdsFragments() && d.count(hasReported) > 0:
+		return "a set that was not finished"
+	case d.taken == nil:
+	case d.emptyColumns() != nil:
+		return "an empty set"
+	case d.count(d.standsAlone) == d.Set.Scheme.Data:
+		return "the parity of dissolved stripes"
+	}
+	return ""
+}
+
+// emptyColumns returns nil unless more than m closed columns are complete and empty. No stripe has k fragments then. The orders close these
+// columns again, and so wait for the puts in flight.
+func (d *setDecision) emptyColumns() (closings []ColumnOrder) {
+	for position := range d.Set.Columns {
+		if r := d.Recorded(position); d.isSound(position) && !d.takesPuts(position) && r.Gaps.Skipped == 0 && !d.holdsFragments() {
+			closings = append(closings, orderFor(r, wire.StepClose, wire.ColumnClosed))
+		}
+	}
+	if d.Set.State != state.ReadOnly || d.Set.Dissolves() || len(closings) <= d.Set.Scheme.Parity {
+		return nil
+	}
+	return closings
+}
+
+func (d *setDecision) isSpareColumn(r *topology.Column) bool {
+	position := int(r.ID - r.Column.First)
+	switch {
+	case d.Set == nil || r.Column.Set != d.Set.ID: // its set has no record, and can't get one
+		return r.FileCount == 0 || slices.Contains(d.Removed, r.Column.Set) || slices.Contains(d.Memory.GivenUp, r.Column.Set)
+	case d.taken == nil || position >= len(d.Set.Columns) || !slices.Contains(d.formers(position), r):
+		return false
+	case d.taken(position):
+		return d.standsAlone(position)
+	}
+	// The proof that a key is dead rests on the other columns. So they all have to be sound.
+	return d.allSound() && !d.needsSuccessor(position) && d.isCompared(position) &&
+		slices.Contains(d.Memory.compared[position].Covered, wire.ColumnSource{ID: r.ID, Server: r.Server, Epoch: r.Column.Epoch, Former: true})
+}
+
+// Masters that have lost their records, or were set back, give out volume ids again. So a volume id never justifies the deletion of
+// fragments. Columns that the records do not explain are leftovers, and wait for an operator.
+
+// foundVolume is the value of state.Column.Checked for a column that has given way to a volume of unknown origin.
+const foundVolume = 1
+
+// isGuess reports whether a volume only seems to have replaced a column. A verification can't settle that: a volume with other blobs
+// looks like a volume whose fragments were all deleted.
+func isGuess(c state.Column) bool {
+	// adopt promises no epoch, and twins never have the first epoch. That also tells most guesses of 0.7.0, which sets no mark.
+	return c.Ordinary && (c.Promised <= 1 || c.Checked == foundVolume)
+}
+
+// restsOnGuess reports whether a set has to keep all its columns. One wrong volume is also a wrong source for the other positions.
+func (f *SetFacts) restsOnGuess() bool {
+	return slices.ContainsFunc(f.Set.Columns, isGuess) && !slices.Contains(f.Memory.GivenUp, f.Set.ID)
+}
+
+func (d *setDecision) keep(set, bytes uint64) {
+	if i := slices.IndexFunc(d.Leftovers, func(l wire.Leftover) bool { return l.Set == set }); i >= 0 {
+		d.Leftovers[i].Bytes += bytes
+	} else {
+		d.Leftovers = append(d.Leftovers, wire.Leftover{Volume: uint32(d.First), Set: set, Bytes: bytes})
 	}
 }

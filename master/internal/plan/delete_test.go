@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -16,7 +17,7 @@ import (
 func withOrphan() *Facts {
 	f := factsOf("a1 a1 a1 a2", "001", "off")
 	f.Volume.Epoch, f.Members[0].CopyEpoch, f.Members[1].CopyEpoch = 5, 5, 5
-	f.Orphans = []topology.Stray{{At: new(f.Servers[2].location()),
+	f.Orphans = []topology.Stray{{At: new(f.Servers[2].Location()),
 		Info: wire.VolumeInfo{ID: 7, Version: 3, ReplicaPlacement: wire.ReplicaPlacement{SameRackCount: 1}, CopyEpoch: 5, WholeIn: 4}}}
 	return f
 }
@@ -128,7 +129,7 @@ func TestShardIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 		deleted bool
 	}{
 		"retired":                   {retired, func(*Facts) {}, true},
-		"its list is unknown":       {retired, func(f *Facts) { f.Servers[3].Presence = Unknown }, false},
+		"its list is unknown":       {retired, func(f *Facts) { f.Servers[3].Presence = place.Unknown }, false},
 		"too many shards are lost":  {retired, func(f *Facts) { f.Shards = f.Shards[:1] }, false},
 		"a member uses it":          {retired, func(f *Facts) { f.Members[1].Code = retired }, false},
 		"a member is missing":       {retired, dropMember, false},
@@ -198,7 +199,7 @@ func TestOrphanIsOverwrittenOnlyIfAllGuardsHold(t *testing.T) {
 
 func TestPlainCopyStaysUntilAllShardsAreThere(t *testing.T) {
 	f := codedFacts()
-	if f.Members[0].Code, f.Shards, f.Servers[2].Presence = 0, f.Shards[:2], Away; hasStep(f, Send) {
+	if f.Members[0].Code, f.Shards, f.Servers[2].Presence = 0, f.Shards[:2], place.Away; hasStep(f, Send) {
 		t.Errorf("%+v", Decide(f).Steps)
 	}
 }

@@ -5,6 +5,7 @@ import (
 
 	"weed/client"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -15,10 +16,10 @@ func (f *Facts) Describe() (_ client.ErasureVolume, wants bool) {
 	o, record := Decide(f), f.Volume.Coding()
 	policy, recorded := f.PolicyOf(f.Volume)
 	code := &record.Code
-	wants = o.Waits != "" || slices.ContainsFunc(o.Steps, func(s Step) bool { return !s.Action.IsForCopies() })
+	wants = o.Waits != "" || slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Action.Lane() == OfShards })
 	changes := recorded && policy.Mode == state.Named && policy.Scheme != code.Scheme && o.Wait != ForOperator
 	one := client.ErasureVolume{VolumeID: uint32(f.ID), Collection: f.Volume.Collection, State: client.ErasureCoded, Policy: policy.String(),
-		Wish: record.Wish.String(), Replication: f.Volume.Asked().String(), Waits: o.Waits, Reason: o.Trouble, Shards: []client.ErasureShard{}}
+		Wish: record.Wish.String(), Replication: f.Volume.Asked().String(), Waits: o.Waits, Reason: o.Trouble.Reason, Shards: []client.ErasureShard{}}
 	current := 0
 	for i := range f.Members {
 		if m := &f.Members[i]; f.current(m) {
@@ -50,7 +51,7 @@ func (f *Facts) Describe() (_ client.ErasureVolume, wants bool) {
 	for n, holder := range code.Holders {
 		at := f.Server(holder)
 		s := client.ErasureShard{Number: n, Server: at.Address, State: conditionNames[f.condition(code, n)]}
-		if holder != "" && at.Presence < Unknown && at.Loss != node.Emptied {
+		if holder != "" && at.Presence < place.Unknown && at.Loss != node.Emptied {
 			s.State = conditionNames[absent]
 		}
 		if listed := f.listed(code, n); listed != nil {

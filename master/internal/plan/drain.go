@@ -11,6 +11,7 @@ import (
 
 	"weed/internal/text/amount"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -18,8 +19,8 @@ import (
 func (c *Cluster) Rehearse() *Cluster {
 	c.rehearsal = true
 	for _, s := range c.Servers {
-		if s.Free = s.Free.Pooled(s.Disks); s.Presence == Unknown { // that lasts only for a moment
-			s.Presence = Ready
+		if s.Free = s.Free.Pooled(s.Disks); s.Presence == place.Unknown { // that lasts only for a moment
+			s.Presence = place.Ready
 		}
 	}
 	return c
@@ -40,7 +41,7 @@ type drainCheck struct {
 func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Facts], begun bool) (failed map[state.ServerID]bool, err error) {
 	check := drainCheck{failed: map[state.ServerID]bool{}, narrows: map[state.ServerID]bool{}}
 	for _, f := range units {
-		copies, shards := f.groups(nil)
+		copies, shards := f.layers(nil)
 		for _, p := range slices.Concat(copies.pieces, shards.pieces) {
 			if p.state >= absent && !p.on.Draining {
 				if places, err := f.placesFor(p); err == nil {
@@ -74,9 +75,9 @@ func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], sets []*Set
 	if len(check.narrows) == 0 {
 		return nil
 	}
-	if c.units() < 2*c.Losses+1 {
+	if c.Units() < 2*c.Losses+1 {
 		return fmt.Errorf("%w: without %s, the store has %d disks or machines, and needs %d to survive the loss of %d. Add a disk first, or lower "+
-			"that number with weed disk survive", node.ErrRefused, strings.Join(check.on, ", "), c.units(), 2*c.Losses+1, c.Losses)
+			"that number with weed disk survive", node.ErrRefused, strings.Join(check.on, ", "), c.Units(), 2*c.Losses+1, c.Losses)
 	}
 	u, margin := &future{from: c.Default, to: c.Default}, c.VolumeBytes
 	var drafts uint64
@@ -99,7 +100,7 @@ func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], sets []*Set
 }
 
 func (check *drainCheck) drain(f *Facts) {
-	copies, shards := f.groups(nil)
+	copies, shards := f.layers(nil)
 	scheme, surplus := f.Volume.Coding().Code.Scheme, len(f.Members)-f.Volume.Copies()
 	concerned, homeless := 0, 0
 	for _, p := range slices.Concat(copies.pieces, shards.pieces) {
@@ -118,11 +119,11 @@ func (check *drainCheck) drain(f *Facts) {
 		case err == nil:
 			f.assume(p, places[0])
 			continue
-		case errors.Is(err, node.ErrNoSpace), p.code != 0 && f.hasServersFor(scheme) && !f.Depleted:
+		case errors.Is(err, node.ErrNoSpace), p.code != 0 && f.request().HasServersFor(scheme) && !f.Depleted:
 			check.lacking += p.bytes
 		case p.code == 0:
-			advice = cmp.Or(f.machineHint(f.replacing(p.on.Name)), "add servers or slots")
-		case f.hasServersFor(scheme):
+			advice = cmp.Or(f.MachineHint(f.replacing(p.on.Name)), "add servers or slots")
+		case f.request().HasServersFor(scheme):
 			advice = err.Error()
 		case f.mayNarrow():
 			check.narrows[p.on.Name] = true
@@ -136,12 +137,4 @@ func (check *drainCheck) drain(f *Facts) {
 		}
 	}
 	check.volumes, check.homeless = check.volumes+concerned, check.homeless+homeless
-}
-
-// mayNarrow reports whether the volume's policy allows a scheme for which there are enough servers.
-func (f *Facts) mayNarrow() bool {
-	if policy, _ := f.PolicyOf(f.Volume); policy.Mode == state.Named {
-		return f.hasServersFor(policy.Scheme)
-	}
-	return slices.ContainsFunc(f.autoSchemesFor(f.Volume.Asked()), f.hasServersFor)
 }

@@ -10,6 +10,7 @@ import (
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/iosched"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -55,11 +56,12 @@ func (d *decision) encode() {
 		d.add(s)
 	default:
 		code.ID, code.Floor, code.Revision = d.NewCode, primary.CompactFloor, primary.CompactRevision
-		if last := d.record.Code.Scheme; d.Depleted || last.Data != 0 && last != code.Scheme || last.Data == 0 && d.isCramped(code.Scheme) {
+		last, cramped := d.record.Code.Scheme, slices.ContainsFunc(d.rule().Before(code.Scheme), d.request().HasServersFor)
+		if d.Depleted || last.Data != 0 && last != code.Scheme || last.Data == 0 && cramped {
 			code.ID-- // see provisional
 		}
 		// The primary has surveyed the log, and so plans without reading it again. After a failure another member gets its chance.
-		source := d.Members[len(d.Memory.avoid)%len(d.Members)].Name
+		source := d.Members[d.Memory.failures%len(d.Members)].Name
 		d.add(Step{Action: Send, Server: source, Order: d.encodingOrder(wire.StepPlan, &code), Turn: true, Doing: "planning the shards of " + code.Scheme.String(),
 			Claims: d.shardClaims(&code), Begins: &Draft{code: code, source: source, revision: d.record.Revision}})
 	}
@@ -72,17 +74,11 @@ func (d *decision) heldBySnapshots(servers []state.ServerID) string {
 		return ""
 	}
 	for _, name := range servers {
-		if s := d.Server(name); s.isHeld() {
+		if s := d.Server(name); s.IsHeld() {
 			return fmt.Sprintf("%s is nearly full, and removed files free no space there: delete its snapshots and reflink copies", s.Address)
 		}
 	}
 	return ""
-}
-
-// isHeld reports whether a server keeps its removed files, and has the space for only a few more volumes.
-func (s *Server) isHeld() bool {
-	const fewVolumes = 4
-	return s.Free.Unfreed.Bytes > 0 && s.Free.Spare < fewVolumes*s.Free.Volume
 }
 
 // harmlessGarbage returns how much garbage may go into the shards. To drop it, each copy would be read and written once more, which
@@ -171,7 +167,7 @@ func (d *decision) due() bool {
 	// A quiet volume still takes blobs. Without free slots, no new volume could take them instead.
 	free := 0
 	for _, s := range d.Servers {
-		if s.FreeSlots > 0 && s.Presence != Gone {
+		if s.FreeSlots > 0 && s.Presence != place.Gone {
 			if free++; free == d.Volume.Copies() {
 				return true
 			}
@@ -208,7 +204,7 @@ func (d *decision) continueDraft(draft *Draft) {
 	code := &draft.code
 	policy, _ := d.PolicyOf(d.Volume)
 	valid := policy.Mode != state.Copies && d.settled() && d.isMember(draft.source) && d.all(func(m *Member) bool { return m.in(code) }) &&
-		!slices.ContainsFunc(code.Holders, func(name state.ServerID) bool { return d.Server(name).Presence < Unknown })
+		!slices.ContainsFunc(code.Holders, func(name state.ServerID) bool { return d.Server(name).Presence < place.Unknown })
 	switch {
 	case !valid && draft.proven:
 		// The code may have been proposed with an unknown outcome. Another revision keeps that proposal from taking effect after

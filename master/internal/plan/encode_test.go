@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -64,7 +65,7 @@ func TestEncodingWaitsForReservedSpace(t *testing.T) {
 		t.Errorf("%+v", o)
 	}
 	f.Impatient = true
-	if code, err := f.choose(); err != nil || code.Scheme.String() != "2+1" || !f.isCramped(code.Scheme) {
+	if code, err := f.choose(); err != nil || code.Scheme.String() != "2+1" || !slices.ContainsFunc(f.rule().Before(code.Scheme), f.request().HasServersFor) {
 		t.Errorf("%s, %v", code.Scheme, err)
 	}
 }

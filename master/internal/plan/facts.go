@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -18,36 +17,13 @@ type Shard struct {
 	wire.Shard
 }
 
-// Member is a member of a volume. Its report is zero unless reported is set.
-type Member struct {
-	Name     state.ServerID
-	Reported bool
-	wire.VolumeInfo
-}
-
-// in reports whether the member's log has the generation of a code.
-func (m *Member) in(code *state.Code) bool {
-	return m.Reported && m.CompactFloor == code.Floor && m.CompactRevision == code.Revision
-}
-
-// After reports whether the member's log was compacted after another member's log.
-func (m *Member) after(other *Member) bool {
-	return m.CompactFloor > other.CompactFloor || m.CompactFloor == other.CompactFloor && m.CompactRevision > other.CompactRevision
-}
-
-// tailBytes returns what was appended since the last compaction.
-func (m *Member) tailBytes() uint64 {
-	length := max(m.LogLength, m.SizeBytes)
-	return length - min(length, uint64(m.CompactFloor))
-}
-
 // Facts is all that a decision on one unit depends on.
 type Facts struct {
 	*Cluster
 	ID      blob.VolumeID
-	Volume  *state.Volume    // nil if there is no record
-	Removed bool             // there was a record
-	Members []Member         // the primary first
+	Volume  *state.Volume // nil if there is no record
+	Removed bool          // there was a record
+	Members
 	Shards  []Shard          // on servers that are up
 	Orphans []topology.Stray // on servers that have reported
 	Formers []string         // the servers that still have a column with its id, while its set dissolves
@@ -83,46 +59,7 @@ func (f *Facts) lacksMember() bool { return len(f.Members) < f.Volume.Copies() }
 // isOlder reports whether the last member of a volume with several copies lacks committed records. Further copies would hide that loss.
 func (f *Facts) isOlder() bool { return f.Older && f.Volume.Copies() > 1 }
 
-func (m *Member) isDamaged() bool { return m.Causes().Has(wire.ReadOnlyAnyDamage) }
-
-// CopyBytes returns the space that another copy needs. A coded copy has only the index and the tail of the log.
-func (f *Facts) CopyBytes() int64 { return storedBytes(&f.Members[0].VolumeInfo) }
-
-func storedBytes(info *wire.VolumeInfo) int64 {
-	return int64(info.SizeBytes - min(info.SizeBytes, info.ShardedBytes))
-}
-
-func (f *Facts) all(is func(*Member) bool) bool {
-	return f.first(func(m *Member) bool { return !is(m) }) == nil
-}
-
-func (f *Facts) first(is func(*Member) bool) *Member {
-	for i := range f.Members {
-		if is(&f.Members[i]) {
-			return &f.Members[i]
-		}
-	}
-	return nil
-}
-
-// alike reports whether all copies are compacted alike.
-func (f *Facts) alike() bool {
-	primary := &f.Members[0]
-	return f.all(func(m *Member) bool {
-		return m.in(&state.Code{Floor: primary.CompactFloor, Revision: primary.CompactRevision})
-	})
-}
-
 func (f *Facts) isMember(name state.ServerID) bool { return slices.Contains(f.Volume.Members, name) }
-
-// shardBytes returns the size of a shard of the recorded code.
-func (f *Facts) shardBytes(code *state.Code) uint64 {
-	sharded := uint64(0)
-	for i := range f.Members {
-		sharded = max(sharded, f.Members[i].ShardedBytes)
-	}
-	return cmp.Or(sharded, f.sizeBytes()) / uint64(code.Scheme.Data)
-}
 
 // nextShardBytes returns the most that a shard of the next code takes. A plain copy may be encoded with its garbage.
 func (f *Facts) nextShardBytes(s state.Scheme) int64 {
@@ -130,21 +67,6 @@ func (f *Facts) nextShardBytes(s state.Scheme) int64 {
 		return int64(f.liveBytes()) / int64(s.Data)
 	}
 	return int64(f.sizeBytes()) / int64(s.Data)
-}
-
-func (f *Facts) sizeBytes() (most uint64) {
-	for i := range f.Members {
-		most = max(most, f.Members[i].SizeBytes)
-	}
-	return most
-}
-
-func (f *Facts) liveBytes() (most uint64) {
-	for i := range f.Members {
-		m := &f.Members[i]
-		most = max(most, m.SizeBytes-min(m.SizeBytes, m.DeletedByteCount))
-	}
-	return most
 }
 
 // A Volume is nearly empty if it is below both of these shares. They are inverses.

@@ -12,6 +12,7 @@ import (
 	"weed/internal/text/amount"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -31,7 +32,7 @@ type future struct {
 func (u *future) open(c *Cluster) {
 	var servers []space.Server
 	for _, s := range c.Servers {
-		if s.Presence >= Unknown && !s.Draining && s.Name != u.lost {
+		if s.Presence >= place.Unknown && !s.Draining && s.Name != u.lost {
 			host, _, _ := net.SplitHostPort(s.Address)
 			one := space.Server{Name: string(s.Name), Host: host, Disks: s.Disks}
 			if s.Machine != "" {
@@ -41,10 +42,8 @@ func (u *future) open(c *Cluster) {
 		}
 	}
 	if c.Flag.Encodes() {
-		for _, scheme := range c.schemesFor(u.to) {
-			if scheme.Shards() <= len(servers) {
-				u.layouts = append(u.layouts, c.layoutOf(scheme, u.to))
-			}
+		for _, scheme := range c.Rule(u.to).Possible(c.Flag, len(servers)) {
+			u.layouts = append(u.layouts, c.Rule(u.to).Layout(scheme))
 		}
 	}
 	u.encodes = len(u.layouts) > 0
@@ -55,7 +54,7 @@ func (u *future) open(c *Cluster) {
 // count adds a volume to the account.
 func (u *future) count(f *Facts) {
 	v, code, live := f.Volume, f.Volume.Coding().Code, f.liveBytes()
-	pieces := make([]space.Piece, 0, usualPieces)
+	pieces := make([]space.Piece, 0, place.UsualPieces)
 	for i := range f.Members {
 		m := &f.Members[i]
 		pieces = append(pieces, space.Piece{Server: string(m.Name), Bytes: m.SizeBytes - min(m.SizeBytes, m.ShardedBytes)})
@@ -109,7 +108,7 @@ func (u *future) foresee(c *Cluster, all iter.Seq[*Facts], sets []*SetFacts) {
 func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (survival *wire.Survival, _ *wire.Space) {
 	now, damaged := &future{from: c.Default, to: c.Default}, &future{from: c.Default, to: c.Default}
 	if now.open(c); c.Losses > 0 && !c.Depleted && len(c.Servers) > 0 {
-		damaged.lost = slices.MaxFunc(c.Servers, func(a, b *Server) int { return cmp.Compare(a.totalBytes(), b.totalBytes()) }).Name
+		damaged.lost = slices.MaxFunc(c.Servers, func(a, b *place.Server) int { return cmp.Compare(a.TotalBytes(), b.TotalBytes()) }).Name
 		damaged.open(c)
 	}
 	if c.Machines != nil {
@@ -145,13 +144,6 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 	}
 	s.LossStopsWrites = damaged.lost != "" && s.UsableBytes > 0 && damaged.forecast().InPlace <= 0
 	return survival, s
-}
-
-func (s *Server) totalBytes() (sum uint64) {
-	for i := range s.Disks {
-		sum += s.Disks[i].TotalBytes
-	}
-	return sum
 }
 
 // lacking returns the disk space that is missing for a future, or 0. Shards are whole, so the data needs a margin.

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -120,9 +121,9 @@ func timeToHeal(layout simLayout, lost int, diskRate float64) time.Duration {
 	if lost == 1 {
 		firstDisk = 1
 	}
-	servers, all := &Cluster{Load: new(Load)}, map[state.ServerID]*Server{}
+	servers, all := &Cluster{Load: new(Load)}, map[state.ServerID]*place.Server{}
 	for disk := firstDisk; disk < simDisks; disk++ {
-		all[simName(disk)] = &Server{Name: simName(disk), Machine: fmt.Sprint(disk / simDisksEach), Presence: Ready}
+		all[simName(disk)] = &place.Server{Name: simName(disk), Machine: fmt.Sprint(disk / simDisksEach), Presence: place.Ready}
 	}
 	servers.SetServers(all)
 	var running []*simRepair

@@ -6,13 +6,14 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
 // measureIntake sets intake, tight and refusing, for new blobs with so many copies. They describe the whole store, so one small disk
 // does not make it tight.
 func (c *Cluster) measureIntake(copies int) {
-	spare, servers, machines := c.pool(func(s *Server) int64 { return s.Free.Spare })
+	spare, servers, machines := c.Pool(func(s *place.Server) int64 { return s.Free.Spare })
 	c.Intake = spare.Fits(space.Copies(copies, machines))
 	var mean space.Free
 	for _, s := range servers {
@@ -26,7 +27,7 @@ func (c *Cluster) measureIntake(copies int) {
 func (f *Facts) isDueEarly() bool {
 	fullBytes, onFull, onTight := int64(f.SizeLimitBytes), false, false
 	for i := range f.Members {
-		if s := f.Server(f.Members[i].Name); s.Presence >= Unknown {
+		if s := f.Server(f.Members[i].Name); s.Presence >= place.Unknown {
 			fullBytes, onFull, onTight = min(fullBytes, s.Free.Volume), onFull || s.Free.Full(), onTight || s.Free.Tight()
 		}
 	}
@@ -40,8 +41,8 @@ func (f *Facts) isDueEarly() bool {
 
 // IntakeOf returns the bytes of new blobs that fit as stripes of a set's scheme.
 func (c *Cluster) IntakeOf(set *state.Set) int64 {
-	spare, _, _ := c.pool(func(s *Server) int64 { return s.Free.Spare })
-	return spare.Fits(c.layoutOf(set.Scheme, set.Placement))
+	spare, _, _ := c.Pool(func(s *place.Server) int64 { return s.Free.Spare })
+	return spare.Fits(c.Rule(set.Placement).Layout(set.Scheme))
 }
 
 // IsVacuumDue reports whether a volume or a column is to be vacuumed for its garbage now.
@@ -51,7 +52,7 @@ func (c *Cluster) IsVacuumDue(primary state.ServerID, info *wire.VolumeInfo) boo
 
 // AwaitsVacuums reports whether a server lacks the space for a new column only until its vacuums have advanced.
 func (c *Cluster) AwaitsVacuums() bool {
-	return !c.Depleted && slices.ContainsFunc(c.Servers, func(s *Server) bool {
+	return !c.Depleted && slices.ContainsFunc(c.Servers, func(s *place.Server) bool {
 		return c.Vacuums.Freeing[string(s.Name)] && !s.Free.Takes(s.Free.Volume/shareOfFullSize)
 	})
 }

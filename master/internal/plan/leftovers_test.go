@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -65,10 +66,10 @@ func TestUnfinishedSetWaitsForAHolder(t *testing.T) {
 		f := closedSet(4)
 		f.Set.State, f.Reports = state.Creating, nil
 		for _, s := range f.Servers[1:] {
-			s.Presence = Gone
+			s.Presence = place.Gone
 		}
 		return f
-	}, map[string]func(*SetFacts){"all holders are down": func(f *SetFacts) { f.Servers[0].Presence = Gone }})
+	}, map[string]func(*SetFacts){"all holders are down": func(f *SetFacts) { f.Servers[0].Presence = place.Gone }})
 }
 
 func TestUnrelatedOrphanWaitsForAnOperator(t *testing.T) {
@@ -105,7 +106,7 @@ func TestShardsStayWithTheirOrphan(t *testing.T) {
 	const unrecorded = 7
 	for _, verdict := range []wire.OrphanVerdict{"", wire.OrphanAhead, wire.OrphanUnrelated, wire.OrphanSuperseded} {
 		f := codedFacts()
-		f.Orphans = []topology.Stray{{At: new(f.Servers[2].location()), Info: wire.VolumeInfo{Code: unrecorded}}}
+		f.Orphans = []topology.Stray{{At: new(f.Servers[2].Location()), Info: wire.VolumeInfo{Code: unrecorded}}}
 		f.Memory.NoteFinding("s2", Finding{Verdict: verdict})
 		err := (&decision{Facts: f, record: f.Volume.Coding()}).mayDelete(piece{code: unrecorded, on: f.Servers[3]})
 		if (err == nil) != (verdict == wire.OrphanSuperseded) {

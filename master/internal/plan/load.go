@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -24,7 +25,7 @@ const (
 type Load struct {
 	jobs, units int
 	ofServer    map[state.ServerID]int
-	ofMachine   map[machine]int
+	ofMachine   map[place.Machine]int
 }
 
 // A Need is the capacity that a step waits for. To check it costs far less than a decision.
@@ -51,17 +52,17 @@ func (c *Cluster) Admits(n *Need) bool {
 	return n.anyOf == nil || slices.ContainsFunc(n.anyOf, func(name state.ServerID) bool { return !c.isBusy(c.Server(name), n) })
 }
 
-func (c *Cluster) isBusy(s *Server, n *Need) bool {
-	return c.Load != nil && (c.Load.ofServer[s.Name]+n.units > s.workingDisks()*diskUnits || n.listed && s.Presence == Unknown ||
-		c.Load.ofMachine[s.machineOf()]+n.units > machineUnits)
+func (c *Cluster) isBusy(s *place.Server, n *Need) bool {
+	return c.Load != nil && (c.Load.ofServer[s.Name]+n.units > s.WorkingDisks()*diskUnits || n.listed && s.Presence == place.Unknown ||
+		c.Load.ofMachine[s.MachineOf()]+n.units > machineUnits)
 }
 
 // pick returns the first of some servers that is not busy. If all are busy, the need waits for any of them.
-func (c *Cluster) pick(places []*Server, n *Need) *Server {
+func (c *Cluster) pick(places []*place.Server, n *Need) *place.Server {
 	if !places[0].Free.Tight() { // waiting for a disk with space is better than filling another disk
-		places = slices.DeleteFunc(slices.Clone(places), func(s *Server) bool { return s.Free.Tight() })
+		places = slices.DeleteFunc(slices.Clone(places), func(s *place.Server) bool { return s.Free.Tight() })
 	}
-	if i := slices.IndexFunc(places, func(s *Server) bool { return !c.isBusy(s, n) }); i >= 0 {
+	if i := slices.IndexFunc(places, func(s *place.Server) bool { return !c.isBusy(s, n) }); i >= 0 {
 		return places[i]
 	}
 	for _, s := range places {
@@ -72,18 +73,18 @@ func (c *Cluster) pick(places []*Server, n *Need) *Server {
 
 // Take adds a job that writes to a server to the load, until release is called.
 func (c *Cluster) Take(n *Need, to state.ServerID) (release func()) {
-	l, servers := c.Load, []*Server{c.Server(to)}
+	l, servers := c.Load, []*place.Server{c.Server(to)}
 	if n.source != "" {
 		servers = append(servers, c.Server(n.source))
 	}
 	if l.ofServer == nil {
-		l.ofServer, l.ofMachine = map[state.ServerID]int{}, map[machine]int{}
+		l.ofServer, l.ofMachine = map[state.ServerID]int{}, map[place.Machine]int{}
 	}
 	add := func(sign int) {
 		l.jobs, l.units = l.jobs+sign, l.units+sign*n.units
 		for _, s := range servers {
 			l.ofServer[s.Name] += sign * n.units
-			l.ofMachine[s.machineOf()] += sign * n.units
+			l.ofMachine[s.MachineOf()] += sign * n.units
 		}
 	}
 	add(1)

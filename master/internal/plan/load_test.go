@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -16,9 +17,9 @@ func TestCapacityGrowsWithTheDisks(t *testing.T) {
 		{4, 12, 1, 48},
 		{2, 40, 1, 32}, // the network of each machine is the limit
 	} {
-		all := map[state.ServerID]*Server{}
+		all := map[state.ServerID]*place.Server{}
 		for n := range c.machines * c.serversEach {
-			all[simName(n)] = &Server{Name: simName(n), Machine: fmt.Sprint("m", n%c.machines), Presence: Ready, Disks: make([]wire.Disk, c.disksEach)}
+			all[simName(n)] = &place.Server{Name: simName(n), Machine: fmt.Sprint("m", n%c.machines), Presence: place.Ready, Disks: make([]wire.Disk, c.disksEach)}
 		}
 		servers, begun := &Cluster{Load: new(Load)}, 0
 		servers.SetServers(all)

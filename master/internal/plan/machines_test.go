@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -104,7 +105,7 @@ func TestSchemeThatNoLongerFitsIsReplaced(t *testing.T) {
 func TestLostShardStaysOffMachinesThatHaveTheirShare(t *testing.T) {
 	f := onMachines("abcabcab", 3, "001")
 	code := f.encodeOnFirst(state.Scheme{Data: 4, Parity: 2})
-	f.Servers[5].Presence, f.Shards = Gone, f.Shards[:5]
+	f.Servers[5].Presence, f.Shards = place.Gone, f.Shards[:5]
 	if to, err := f.placesForShard(code, 5); err == nil {
 		t.Errorf("the machine %s gets a third shard", to[0].Machine)
 	}
@@ -151,5 +152,9 @@ func TestNoShardIsRebuiltWhileDisksJoin(t *testing.T) {
 
 // heldByMachine returns how many of some servers each machine has, in descending order.
 func (f *Facts) heldByMachine(servers []state.ServerID) []int {
-	return slices.SortedFunc(maps.Values(f.byMachine(servers)), func(a, b int) int { return b - a })
+	held := map[place.Machine]int{}
+	for _, name := range servers {
+		held[f.Server(name).MachineOf()]++
+	}
+	return slices.SortedFunc(maps.Values(held), func(a, b int) int { return b - a })
 }

@@ -1,78 +1,127 @@
 package plan
 
 import (
-	"fmt"
-	"maps"
-	"slices"
+	"cmp"
 
-	"weed/internal/blob"
+	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
-func errNoMembers(members int) error {
-	return fmt.Errorf("its index needs copies on %d volume servers, and too few servers have a free slot: raise their -max, or add a server", members)
+// Member is a member of a volume. Its report is zero unless reported is set.
+type Member struct {
+	Name     state.ServerID
+	Reported bool
+	wire.VolumeInfo
 }
 
-// raised returns a placement with so many copies that survives what the asked placement survives, and that the members can reach by
-// adding servers. It prefers the placement that demands the least, because later repairs must meet that placement too.
-func (f *Facts) raised(copies int) (blob.Placement, bool) {
-	members := f.Volume.Members
-	if len(members) > copies {
-		members = members[:1] // the change of placement decides which other members stay
-	}
-	var all []state.ServerID
-	for _, s := range f.Servers {
-		if f.isMember(s.Name) || s.Presence != Gone && s.Codes && (s.FreeSlots > 0 || s.Free.Full()) && !s.Draining { // an index may use the reserve
-			all = append(all, s.Name)
-		}
-	}
-	var has, may census
-	has.centers, has.racks = f.tally(members)
-	may.centers, may.racks = f.tally(all)
-	asked := f.Volume.Asked()
-	for x := int(asked.DataCenters); x < copies; x++ {
-		for y := max(0, int(asked.DataCenters+asked.Racks)-x); x+y < copies; y++ {
-			p := blob.Placement{DataCenters: uint8(x), Racks: uint8(y), Servers: uint8(copies - 1 - x - y)}
-			if p == blob.PlacementFromByte(p.Byte()) && // three digits, up to 255
-				slices.ContainsFunc(slices.Collect(maps.Keys(may.racks)), func(main place) bool {
-					return reachable(p, main, has, may) && f.machinesSuffice(p, main, all)
-				}) {
-				return p, true
-			}
-		}
-	}
-	return blob.Placement{}, false
+// in reports whether the member's log has the generation of a code.
+func (m *Member) in(code *state.Code) bool {
+	return m.Reported && m.CompactFloor == code.Floor && m.CompactRevision == code.Revision
 }
 
-// census counts servers by data center and by rack.
-type census struct{ centers, racks map[place]int }
-
-// beside returns the number of racks beside the main rack in its data center, and the number of other data centers. alone says that each
-// of those places has one server.
-func (c census) beside(main place) (racks, centers int, alone bool) {
-	alone = true
-	for at, n := range c.racks {
-		if at != main && at.dataCenter == main.dataCenter {
-			racks, alone = racks+1, alone && n == 1
-		}
-	}
-	for at, n := range c.centers {
-		if at.dataCenter != main.dataCenter {
-			centers, alone = centers+1, alone && n == 1
-		}
-	}
-	return racks, centers, alone
+// After reports whether the member's log was compacted after another member's log.
+func (m *Member) after(other *Member) bool {
+	return m.CompactFloor > other.CompactFloor || m.CompactFloor == other.CompactFloor && m.CompactRevision > other.CompactRevision
 }
 
-// reachable reports whether the members in has are part of a placement around a main rack, and the servers in may can complete it.
-func reachable(p blob.Placement, main place, has, may census) bool {
-	if servers := int(p.Servers) + 1; has.racks[main] > servers || may.racks[main] < servers {
-		return false
-	}
-	racks, centers, alone := has.beside(main)
-	if !alone || racks > int(p.Racks) || centers > int(p.DataCenters) {
-		return false
-	}
-	racks, centers, _ = may.beside(main)
-	return racks >= int(p.Racks) && centers >= int(p.DataCenters)
+// tailBytes returns what was appended since the last compaction.
+func (m *Member) tailBytes() uint64 {
+	length := max(m.LogLength, m.SizeBytes)
+	return length - min(length, uint64(m.CompactFloor))
 }
+
+func (m *Member) isDamaged() bool { return m.Causes().Has(wire.ReadOnlyAnyDamage) }
+
+// Members are the members of a volume, the primary first.
+type Members []Member
+
+// CopyBytes returns the space that another copy needs. A coded copy has only the index and the tail of the log.
+func (ms Members) CopyBytes() int64 { return storedBytes(&ms[0].VolumeInfo) }
+
+func storedBytes(info *wire.VolumeInfo) int64 {
+	return int64(info.SizeBytes - min(info.SizeBytes, info.ShardedBytes))
+}
+
+func (ms Members) all(is func(*Member) bool) bool {
+	return ms.first(func(m *Member) bool { return !is(m) }) == nil
+}
+
+func (ms Members) first(is func(*Member) bool) *Member {
+	for i := range ms {
+		if is(&ms[i]) {
+			return &ms[i]
+		}
+	}
+	return nil
+}
+
+// alike reports whether all copies are compacted alike.
+func (ms Members) alike() bool {
+	primary := &ms[0]
+	return ms.all(func(m *Member) bool {
+		return m.in(&state.Code{Floor: primary.CompactFloor, Revision: primary.CompactRevision})
+	})
+}
+
+// shardBytes returns the size of a shard of the recorded code.
+func (ms Members) shardBytes(code *state.Code) uint64 {
+	sharded := uint64(0)
+	for i := range ms {
+		sharded = max(sharded, ms[i].ShardedBytes)
+	}
+	return cmp.Or(sharded, ms.sizeBytes()) / uint64(code.Scheme.Data)
+}
+
+func (ms Members) sizeBytes() (most uint64) {
+	for i := range ms {
+		most = max(most, ms[i].SizeBytes)
+	}
+	return most
+}
+
+func (ms Members) liveBytes() (most uint64) {
+	for i := range ms {
+		m := &ms[i]
+		most = max(most, m.SizeBytes-min(m.SizeBytes, m.DeletedByteCount))
+	}
+	return most
+}
+
+func (ms Members) plainBytesOn(s *place.Server) int64 {
+	if m := ms.first(func(m *Member) bool { return m.Name == s.Name && m.Code == 0 }); m != nil {
+		return int64(m.SizeBytes)
+	}
+	return 0
+}
+
+// copyClaims returns the claims of a compaction that writes each copy again. The next encoding gives that space back.
+func (ms Members) copyClaims() space.Claims {
+	claims, live := space.Claims{}, int64(ms.liveBytes())
+	for i := range ms {
+		claims.Add(string(ms[i].Name), space.Claim{Takes: live, Frees: live})
+	}
+	return claims
+}
+
+// plainClaims returns what the members free when they use shards.
+func (ms Members) plainClaims() space.Claims {
+	claims := space.Claims{}
+	for i := range ms {
+		if m := &ms[i]; m.Code == 0 {
+			claims.Add(string(m.Name), space.Claim{Frees: int64(m.SizeBytes)})
+		}
+	}
+	return claims
+}
+
+// gainBytes returns the data whose space the volume's next steps free: the garbage of a coded volume, or else all of it.
+func (ms Members) gainBytes() uint64 {
+	if ms.first(func(m *Member) bool { return m.Code == 0 }) == nil {
+		return ms.sizeBytes() - ms.liveBytes()
+	}
+	return ms.sizeBytes()
+}
+
+func (ms Members) lostEnd() bool { return ms[0].Causes().Has(wire.ReadOnlyLostEnd) }

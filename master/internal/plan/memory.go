@@ -7,7 +7,9 @@ import (
 	"slices"
 	"time"
 
+	"weed/internal/erasure"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -20,13 +22,13 @@ type Draft struct {
 	built, proven bool
 }
 
-// Move marks a shard as leaving for a server.
+// Move marks a shard, or the column at a position, as leaving for a server.
 type Move struct {
 	Number int
 	To     state.ServerID
 }
 
-// Memory is what the leader remembers of a volume. Losing it costs only time.
+// Memory is what the leader remembers of a unit. Losing it costs only time.
 type Memory struct {
 	Draft *Draft
 	// compacted says that this leader has compacted the volume for the next draft. Without it, steady overwrites would cause
@@ -36,30 +38,45 @@ type Memory struct {
 	rewrites bool
 	Vacuum   bool // an operator has asked for a vacuum
 	Move     *Move
-	avoid    []state.ServerID // servers on which a build has failed lately; they are chosen last
+	failed   place.Failures
+	failures int // their sum
 
 	Transfer Transfer
 	Notes    map[state.ServerID]Note
 	overdue  bool // a starved copy was deleted, and is replaced without the repair delay
 	// leftRack has too few servers for the copies that belong together, so all copies leave it. A rule that followed from the records
 	// alone would also move data whenever an operator renames a rack.
-	leftRack place
+	leftRack place.Site
+
+	compared map[int]Comparison      // by position
+	twinned  *Step                   // the TwinColumn that has succeeded, until its twins are on record
+	verified [erasure.MaxShards]bool // by position
+	GivenUp  []uint64                // the random ids of the sets whose leftovers an operator has given up
 }
 
-// maxAvoided bounds Memory.avoid.
-const maxAvoided = 4
-
-// Note takes in the result of a step for the log or its shards. A step that has failed may have taken effect all the same.
+// Note takes in the result of a step that is not for the copies. A step that has failed may have taken effect all the same.
 func (m *Memory) Note(s *Step, err error) {
-	if s.Order.Step == wire.StepBuild && err != nil {
+	if err != nil && (s.Order.Step == wire.StepBuild || s.Action == RebuildColumn || s.Action == TwinColumn) {
 		failed := s.Server
 		if part, ok := errors.AsType[*PartError](err); ok {
 			failed = part.Server
 		}
-		m.avoid = append(slices.Clone(m.avoid[max(0, len(m.avoid)+1-maxAvoided):]), failed)
-		m.Move = nil
+		m.failed, m.failures, m.Move = m.failed.With(failed), m.failures+1, nil
+	}
+	if m.twinned != nil && s.Action >= RebuildColumn && s.Position == m.twinned.Position { // such a step may lead to the deletion of a twin
+		m.twinned = nil
 	}
 	switch {
+	case s.Action == RebuildColumn:
+		m.Move = nil
+	case s.Action == TwinColumn && err == nil:
+		m.twinned = s
+	case s.Action == VerifyVolume:
+		m.verified[s.Position] = err == nil
+	case s.Action == CompleteColumn && err == nil:
+		all := map[int]Comparison{} // earlier facts keep their map
+		maps.Copy(all, m.compared)
+		all[s.Position], m.compared = s.Compared, all
 	case s.Action == Compact:
 		m.compacted, m.rewrites, m.Vacuum = err == nil, err != nil, false
 	case s.Action == Abandon:
@@ -80,8 +97,8 @@ func (m *Memory) Note(s *Step, err error) {
 	}
 }
 
-// Avoids reports whether the building of a shard has failed on a server lately.
-func (m *Memory) Avoids(name state.ServerID) bool { return slices.Contains(m.avoid, name) }
+// Avoids reports whether a new piece has failed on a server lately.
+func (m *Memory) Avoids(name state.ServerID) bool { return m.failed[name] > 0 }
 
 // A Note is what the leader remembers of the copy on one server.
 type Note struct {
@@ -162,18 +179,18 @@ func (f *Facts) Tidy(working bool) {
 		}
 	}
 	if f.Volume == nil {
-		m.Notes, m.overdue, m.leftRack = nil, false, place{}
+		m.Notes, m.overdue, m.leftRack = nil, false, place.Site{}
 		return
 	}
 	m.overdue = m.overdue && f.lacksMember()
 	// The move is also over if the repair has ended in the old rack after all, because the lost server came back.
-	if m.leftRack != (place{}) && (f.Volume.Change.Pending() || !f.lacksMember() && topology.Fits(f.Volume.Placement, f.locations(""))) {
-		m.leftRack = place{}
+	if m.leftRack != (place.Site{}) && (f.Volume.Change.Pending() || !f.lacksMember() && topology.Fits(f.Volume.Placement, f.locations(""))) {
+		m.leftRack = place.Site{}
 	}
 	for name := range m.Notes {
 		m.edit(name, func(n *Note) {
 			o := f.OrphanOn(name)
-			if o == nil && (n.Verdict != wire.OrphanAhead || f.Server(name).Presence >= Unknown) { // the volume still lacks the records of a server that is down
+			if o == nil && (n.Verdict != wire.OrphanAhead || f.Server(name).Presence >= place.Unknown) { // the volume still lacks the records of a server that is down
 				n.Finding = Finding{}
 			}
 			if o == nil || !f.isOnFullDisk(o) {
@@ -188,5 +205,5 @@ func (f *Facts) Tidy(working bool) {
 
 // IsEmpty reports whether the memory has nothing that must outlast a unit's rest.
 func (m *Memory) IsEmpty() bool {
-	return m.Draft == nil && m.Move == nil && !m.Vacuum && !m.Transfer.IsOpen() && len(m.Notes) == 0 && m.leftRack == place{}
+	return m.Draft == nil && m.Move == nil && !m.Vacuum && !m.Transfer.IsOpen() && len(m.Notes) == 0 && m.leftRack == place.Site{}
 }

@@ -1,10 +1,13 @@
 package plan
 
 import (
-	"math"
+	"cmp"
+	"slices"
 	"time"
 
 	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/internal/place"
 )
 
 // Wait is what the log of a volume waits for, if that is more than the next reports.
@@ -23,10 +26,14 @@ func (w Wait) IsQueued() bool { return w == ForTurn || w == ForSpace }
 
 // Outlook is the result of a decision.
 type Outlook struct {
-	Steps   []Step // each is safe now; the most urgent of each group comes first
+	Steps   []Step // each is safe now; the most urgent of each lane comes first
 	Backlog []Backlog
-	// Unfinished says that the copies are not as they should be, even if nothing can be done now.
+	// Unfinished says that the unit is not as it should be, even if nothing can be done now. So its memory is still needed.
 	Unfinished bool
+	Margin     int            // shards or columns that may still be lost; negative if too many are lost
+	Missing    int            // recorded shards or columns that are not known to be intact on a server that is up
+	Trouble    wire.Diagnosis // what is the matter with those, and what helps
+	Urgency    Urgency
 
 	// The copies.
 	TransferWaits                        string
@@ -36,38 +43,62 @@ type Outlook struct {
 	OnFullDisk, Starved bool
 
 	// The log and its shards.
-	Waits     string // why something that is wanted is not done
-	Wait      Wait
-	Frees     space.Claims // what the members free when shards replace their plain copies
-	Encodes   bool         // it is on its way to shards, or its shards are being moved
-	Expanded  bool         // it has had shards, and has plain copies again
-	Margin    int          // shards that may still be lost; negative if too many are lost
-	Missing   int          // shards of the recorded code that are not intact on a server that is up
-	Trouble   string       // what is the matter with those shards, and what helps
-	MissingOn []string     // the addresses of their holders
-	frees     bool
-	stuck     bool   // one of those shards has to be rebuilt, and no server can take it
-	noPlace   string // why no server can take a shard
+	Waits    string // why something that is wanted is not done
+	Wait     Wait
+	Frees    space.Claims // what the members free when shards replace their plain copies
+	Encodes  bool         // it is on its way to shards, or its shards are being moved
+	Expanded bool         // it has had shards, and has plain copies again
+	frees    bool
+	stuck    bool   // one of those shards has to be rebuilt, and no server can take it
+	noPlace  string // why no server can take a shard
+	Unsure   bool   // the decision has lacked a list of shards
+
+	// A set.
+	Leftovers   []wire.Leftover
+	Stage       Stage
+	Unchecked   bool // a column has not been reported to this leader, or has not been compared since it came back
+	FirstColumn int  // the first position that is no ordinary volume, whose id names the set in reports
+	Moves       bool // Memory.Move is still possible
 }
+
+func (o *Outlook) add(s Step) { o.Steps = append(o.Steps, s) }
 
 // IsAtRest reports whether the unit needs no attention until something changes.
 func (o *Outlook) IsAtRest() bool {
-	return len(o.Steps)+len(o.Backlog)+len(o.Frees) == 0 && !o.Unfinished && !o.Expanded && o.Waits == "" && o.Trouble == ""
+	return len(o.Steps)+len(o.Backlog)+len(o.Frees)+len(o.Leftovers) == 0 && !o.Unfinished && !o.Unchecked && !o.Unsure &&
+		!o.Expanded && o.Waits == "" && o.Trouble.Reason == ""
 }
 
-// Urgency orders the units that compete for capacity, turns and space. Lower values come first.
-type Urgency [4]int64
+// Left returns what is left of a kind of work. It is zero if that is nothing.
+func (o *Outlook) Left(kind wire.WorkKind) (sum Backlog) {
+	for _, b := range o.Backlog {
+		if b.Kind == kind {
+			sum = Backlog{Kind: kind, Bytes: sum.Bytes + b.Bytes, Stuck: cmp.Or(b.Stuck, sum.Stuck)}
+		}
+	}
+	return sum
+}
 
-// Urgency puts the least margin first. Then come volumes that are under way, so that few are half done. In a store that is nearly full, the
-// volume that frees the most space is next.
-func (f *Facts) Urgency(o *Outlook) Urgency {
-	u := Urgency{math.MaxInt64, int64(firstIf(f.Volume.Coding().Sealed, false)), 0, int64(f.ID)}
-	if f.Volume != nil && (o.Missing > 0 || f.lacksMember()) {
-		_, disks := f.survives()
-		u[0] = int64(disks)
+// NoteFailing reports the work of a step that keeps failing as stuck. An obstacle that the decision has found says more, and wins.
+func (o *Outlook) NoteFailing(s *Step, why string) {
+	switch lane := s.Action.Lane(); {
+	case lane == OfShards && len(o.Backlog) > 0:
+		o.Backlog[0].Stuck = cmp.Or(o.Backlog[0].Stuck, why)
+	case lane == OfColumns && s.Work != wire.WorkBalance && s.Action != DiscardColumn:
+		o.Backlog = slices.Insert(o.Backlog, 0, Backlog{Kind: cmp.Or(s.Work, wire.WorkRepair), Stuck: why})
 	}
-	if f.Tight {
-		u[2] = -int64(f.gainBytes())
-	}
-	return u
+}
+
+// Urgency orders the units that compete for capacity, turns and space.
+type Urgency struct {
+	lacks     bool   // a piece is missing
+	margin    int    // the disks that may still be lost then
+	begun     bool   // it is a set or a sealed volume. These go first, so that few units are half done
+	gainBytes uint64 // that it frees, in a store that is nearly full
+}
+
+// Compare puts the more urgent unit first.
+func (u Urgency) Compare(other Urgency) int {
+	return cmp.Or(place.FirstIf(u.lacks, other.lacks), cmp.Compare(u.margin, other.margin), place.FirstIf(u.begun, other.begun),
+		cmp.Compare(other.gainBytes, u.gainBytes))
 }

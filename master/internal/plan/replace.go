@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -23,7 +24,7 @@ func (c *coded) replace() (ending bool) {
 	allPlain := c.all(func(m *Member) bool { return m.Code == 0 })
 	var final, again string // why the code ends for good, or why the next code follows
 	better, outdone := c.betterScheme(c.code)
-	held := slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).isHeld() })
+	held := slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).IsHeld() })
 	switch {
 	case !c.alike() || !primary.in(c.code):
 		final = "completing a compaction"
@@ -37,7 +38,7 @@ func (c *coded) replace() (ending bool) {
 		final = "giving up shards that can't be completed"
 	case recorded && policy.Mode == state.Named && policy.Scheme != c.code.Scheme:
 		again = "compacting it for the scheme " + policy.Scheme.String()
-	case c.excess(c.code.Scheme, c.code.Holders) > 0 && len(c.Steps) == 0: // no move of a shard helps
+	case c.rule().Excess(c.code.Scheme, c.code.Holders) > 0 && len(c.Steps) == 0: // no move of a shard helps
 		again = "compacting it, because its shards are too close together for its replication"
 	case c.spansDrain() && !slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).Paused }):
 		again = "compacting it for a narrower scheme, because a server is being drained"
@@ -83,7 +84,7 @@ func (c *coded) replace() (ending bool) {
 
 // spansDrain reports whether a holder is being drained, and the other servers are too few for the scheme.
 func (c *coded) spansDrain() bool {
-	return c.anyDraining(c.code.Holders) && !c.hasServersFor(c.code.Scheme)
+	return c.anyDraining(c.code.Holders) && !c.request().HasServersFor(c.code.Scheme)
 }
 
 // sharesReserve reports whether a member or a holder has the space for the vacuum of only one volume at a time. Clients may take the space of
@@ -91,7 +92,7 @@ func (c *coded) spansDrain() bool {
 func (c *coded) sharesReserve() bool {
 	return slices.ContainsFunc(slices.Concat(c.Volume.Members, c.code.Holders), func(name state.ServerID) bool {
 		s := c.Server(name)
-		return s.Presence >= Unknown && !c.free(s).Passes(int64(c.liveBytes())+2*s.Free.Volume)
+		return s.Presence >= place.Unknown && !c.free(s).Passes(int64(c.liveBytes())+2*s.Free.Volume)
 	})
 }
 
@@ -103,7 +104,7 @@ func (c *coded) relocateIndex(m *Member) {
 		return
 	}
 	w := c.replacing(m.Name)
-	w.only = func(s *Server) bool { return c.offers(s) && c.free(s).Passes(live) }
+	w.Only = func(s *place.Server) bool { return c.request().Offers(s) && c.free(s).Passes(live) }
 	if places, err := c.placesForCopy(w); err == nil {
 		s := c.begin(Transfer{From: m.Name, Why: forSpread}, places...)
 		s.Doing = fmt.Sprintf("moving its index from %s to a disk with space for a vacuum", at.Address)
@@ -124,7 +125,7 @@ func (c *coded) relievesFullDisk() bool {
 	}
 	return slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool {
 		s := c.Server(name)
-		return s.Presence >= Unknown && s.Free.Full() &&
+		return s.Presence >= place.Unknown && s.Free.Full() &&
 			(primary.DeletedByteCount > primary.SizeBytes/share || int64(primary.DeletedByteCount)/int64(c.code.Scheme.Data) >= -s.Free.Spare)
 	})
 }
@@ -147,12 +148,12 @@ func (c *coded) resize() {
 		c.write(next, asked, "returning to the replication "+asked.String())
 		return
 	}
-	raised, ok := c.raised(members)
+	raised, ok := c.request().Raised(members)
 	if ok {
 		next.Raised, next.Before = true, asked
 		c.write(next, raised, "giving its index the replication "+raised.String())
 	} else if v.Wanted().Copies() < members {
-		c.Waits = errNoMembers(members).Error()
+		c.Waits = place.ErrNoMembers(members).Error()
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -37,16 +38,16 @@ func (f *Facts) MoveCopy(from, to state.ServerID) (*Step, error) {
 }
 
 // mayReplace returns an error if a server can't take over the copy of a member.
-func (f *Facts) mayReplace(from state.ServerID, to *Server) error {
+func (f *Facts) mayReplace(from state.ServerID, to *place.Server) error {
 	w := f.replacing(from)
-	switch w.named = to; {
+	switch w.Named = to; {
 	case !to.Up:
 		return topology.ErrUnknownNode
-	case !f.Machines.Admits(w.spread, w.beside, new(to.location())):
+	case !f.Machines.Admits(w.Spread, w.Beside, new(to.Location())):
 		return fmt.Errorf("%w: the machine %s of %s has its share of the copies of replication %s: choose a server of another machine", node.ErrRefused,
-			to.Machine, to.Address, w.spread)
-	case f.fitting(w, []*Server{to}, func(s *Server) bool { return w.only == nil || w.only(s) }) == nil:
-		return fmt.Errorf("%w: its replication %s does not allow a copy on %s", node.ErrRefused, w.spread, to.Address)
+			to.Machine, to.Address, w.Spread)
+	case f.Fitting(w, []*place.Server{to}, func(s *place.Server) bool { return w.Only == nil || w.Only(s) }) == nil:
+		return fmt.Errorf("%w: its replication %s does not allow a copy on %s", node.ErrRefused, w.Spread, to.Address)
 	case to.Draining:
 		return fmt.Errorf("%w: %s is being drained", node.ErrRefused, to.Address)
 	case f.OrphanOn(to.Name) != nil: // the primary merges it
@@ -68,9 +69,9 @@ func (f *Facts) Replicate(to state.ServerID) (*Step, error) {
 		return &s, err
 	}
 	w := f.replacing("")
-	w.named = f.Server(to)
+	w.Named = f.Server(to)
 	_, err := f.placesForCopy(w)
-	return new(f.begin(Transfer{Why: forReplica}, w.named)), cmp.Or(f.whyNoSource(), err)
+	return new(f.begin(Transfer{Why: forReplica}, w.Named)), cmp.Or(f.whyNoSource(), err)
 }
 
 // Adopt returns the step that makes a server with an orphan replica a member.
@@ -101,7 +102,7 @@ func (f *Facts) MoveShard(m Move) (bytes int64, done bool, err error) {
 		done = !slices.ContainsFunc(f.Shards, func(s Shard) bool { return s.Code == code.ID && s.Number == m.Number && s.On != m.To })
 	case f.Memory.Move != nil && *f.Memory.Move != m:
 		err = fmt.Errorf("another shard of volume %d %w: try again later", f.ID, node.ErrBusy)
-	case at.Presence != Unknown && !f.mayTake(&code, m.Number, at):
+	case at.Presence != place.Unknown && !f.mayTake(&code, m.Number, at):
 		err = fmt.Errorf("%w: %s can't take shard %d of volume %d. It must be up, upgraded and not being drained, have free space and no "+
 			"other shard of the volume, and keep the limits for machines, racks and data centers", node.ErrRefused, at.Address, m.Number, f.ID)
 	default:
@@ -130,8 +131,8 @@ func (c *Cluster) CheckScheme(scheme state.Scheme) error {
 	for _, s := range c.Servers {
 		if !checked[s.DataCenter] {
 			checked[s.DataCenter] = true
-			f := &Facts{Cluster: c, Volume: &state.Volume{Layout: state.Layout{Placement: c.Default}, Group: state.Group{Primary: s.Name}}}
-			if _, err = f.place(scheme, false); mayFit(err) {
+			r := c.Rule(c.Default).Request(s.DataCenter, nil)
+			if _, err = r.Holders(scheme, r.Offered()); mayFit(err) {
 				return nil
 			}
 		}
@@ -143,7 +144,7 @@ func (c *Cluster) CheckScheme(scheme state.Scheme) error {
 func (c *Cluster) CheckShards(v *state.Volume, p blob.Placement) error {
 	record := v.Coding()
 	if code := &record.Code; !(record.Raised && record.Before == p) && code.ID != 0 &&
-		(p.Copies() <= code.Scheme.Parity || c.excessUnder(p, code.Scheme, code.Holders) > 0) {
+		(p.Copies() <= code.Scheme.Parity || c.Rule(p).Excess(code.Scheme, code.Holders) > 0) {
 		return fmt.Errorf("%w: volume %d is erasure-coded, and its shards of %s don't match the replication %s. Turn it back "+
 			"into copies first with erasure.set, or name other volumes. Nothing was changed", node.ErrRefused, v.ID, code.Scheme, p)
 	}

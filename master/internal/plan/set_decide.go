@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/disk/iosched"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -19,19 +21,23 @@ const recomparePulses = 60
 
 type setDecision struct {
 	*SetFacts
-	SetOutlook
+	Outlook
 	dissolves bool
+	// taken has the positions that repairs leave alone, because they dissolve. It is nil unless the record agrees with the reports.
+	taken func(position int) bool
 }
 
 // DecideSet returns what is to be done for a set that this leader is not creating. It changes nothing.
-func DecideSet(f *SetFacts) SetOutlook {
+func DecideSet(f *SetFacts) Outlook {
 	d := &setDecision{SetFacts: f}
 	switch {
 	case f.Taken:
 	case f.Set == nil:
 		d.adopt()
 	case f.Set.State == state.Creating:
-		d.abandon()
+		if d.holdsFragments() { // it was never assigned, unless the records are older than the columns
+			d.record(d.Set.In(state.ReadOnly), "closing")
+		}
 	default:
 		if f.Set.Dissolves() {
 			d.Stage, d.FirstColumn = Begun, slices.IndexFunc(f.Set.Columns, func(c state.Column) bool { return !c.Ordinary })
@@ -41,19 +47,22 @@ func DecideSet(f *SetFacts) SetOutlook {
 		}
 	}
 	if !f.Blind && (f.Taken || f.Set != nil) {
-		d.settleUnrecorded()
+		d.deleteSpare()
 	}
-	return d.SetOutlook
+	if d.Urgency = (Urgency{lacks: d.Missing > 0 || d.Unchecked, begun: true}); d.Urgency.lacks {
+		d.Urgency.margin = d.Margin
+	}
+	return d.Outlook
 }
 
 func (d *setDecision) record(next *state.Set, doing string) {
-	d.Steps = append(d.Steps, SetStep{Record: next, Doing: doing})
+	d.add(Step{Action: RecordSet, Record: next, Doing: doing})
 }
 
 // command adds a step for a column that is reported.
-func (d *setDecision) command(action SetAction, r *topology.Column, step wire.ColumnStep, phase wire.ColumnPhase, doing string) *SetStep {
+func (d *setDecision) command(action Action, r *topology.Column, step wire.ColumnStep, phase wire.ColumnPhase, doing string) *Step {
 	o := orderFor(r, step, phase)
-	d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{action, int(r.ID - r.Column.First), o.Server}, Orders: []ColumnOrder{o},
+	d.add(Step{Action: action, Position: int(r.ID - r.Column.First), Server: o.Server, Orders: []ColumnOrder{o},
 		Doing: fmt.Sprintf("%s volume %d on %s", doing, r.ID, d.Server(o.Server).Address)})
 	return &d.Steps[len(d.Steps)-1]
 }
@@ -71,16 +80,6 @@ func (d *setDecision) adopt() {
 	}
 	d.record(&state.Set{ID: c.Set, First: d.First, Collection: d.Reports[0].Collection, Placement: blob.PlacementFromByte(c.Replication),
 		Scheme: scheme, State: state.ReadOnly, Columns: columns}, "registering a set that no master knew")
-}
-
-// abandon ends a creation that has failed, or that an earlier leader has begun. Such a set was never assigned, unless the records are older
-// than the columns. So at least one holder has to report.
-func (d *setDecision) abandon() {
-	if d.holdsFragments() {
-		d.record(d.Set.In(state.ReadOnly), "closing")
-	} else if !d.Blind && d.count(func(i int) bool { return d.holder(i).Presence >= Unknown || d.holder(i).Loss != node.NotLost }) > 0 {
-		d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting a set that was not finished"})
-	}
 }
 
 // updateColumns brings the record in line with the reports. That ends each rebuild and each move, so neither needs the leader's memory.
@@ -132,26 +131,27 @@ func (d *setDecision) updated(position int) state.Column {
 
 func (d *setDecision) mayLeave(position int) bool {
 	return d.holder(position).Draining || d.movedTo(position) != nil ||
-		d.excess(d.Set.Holders()) > 0 && !d.placer(d.Set.Placement, nil).outgrown(d.Set.Scheme)
+		d.excess(d.Set.Holders()) > 0 && !d.Rule(d.Set.Placement).Outgrown(d.Set.Scheme)
 }
 
 func (d *setDecision) tend() {
-	if d.closeColumns(); d.removeIfEmpty() {
+	d.taken = d.isOrdinary
+	if d.closeColumns(); d.emptyColumns() != nil {
 		return
 	}
-	d.dissolves = d.MustDissolve()
-	taken := d.dissolve()
+	d.dissolves, d.Unfinished = d.MustDissolve(), d.IsMisplaced()
+	d.dissolve()
 	breaks, recorded := d.breaksPolicy()
 	// Gateways have reserved keys in an open set, so only its closing ends their stripes at once.
 	closes := d.dissolves || breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0
 	for position := range d.Set.Columns {
-		closes = !taken(position) && d.replace(position) || closes || d.holder(position).Draining
+		closes = !d.taken(position) && d.replace(position) || closes || d.holder(position).Draining
 	}
 	if closes && d.Set.State == state.Writable {
 		d.record(d.Set.In(state.ReadOnly), "closing")
 	}
 	for position := range d.Set.Columns {
-		if !taken(position) {
+		if !d.taken(position) {
 			d.complete(position)
 		}
 	}
@@ -174,24 +174,6 @@ func (d *setDecision) closeColumns() {
 			}
 		}
 	}
-}
-
-// removeIfEmpty removes a set of which more than m closed columns are complete and empty. No stripe has k fragments then.
-func (d *setDecision) removeIfEmpty() bool {
-	if d.Set.State != state.ReadOnly || d.holdsFragments() || d.Set.Dissolves() {
-		return false
-	}
-	s := SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting an empty set"}
-	for position := range d.Set.Columns {
-		if r := d.Recorded(position); d.isSound(position) && !d.takesPuts(position) && r.Gaps.Skipped == 0 {
-			s.Orders = append(s.Orders, orderFor(r, wire.StepClose, wire.ColumnClosed)) // it waits for the puts in flight
-		}
-	}
-	if len(s.Orders) <= d.Set.Scheme.Parity {
-		return false
-	}
-	d.Steps = append(d.Steps, s)
-	return true
 }
 
 // sources returns the columns that a step for one column may read, and counts their positions.
@@ -217,16 +199,16 @@ func (d *setDecision) replace(position int) bool {
 	holder, c, b := d.holder(position), d.condition(position), Backlog{Kind: wire.WorkRepair, Bytes: uint64(d.ColumnBytes())}
 	// A move begins only while no other column is being replaced.
 	idle := d.count(func(i int) bool { return i != position && d.Set.Columns[i].Target != "" && d.isReported(i) }) == 0
-	var places []*Server
+	var places []*place.Server
 	switch {
 	case d.dissolves && !d.needsSuccessor(position) && c <= unlisted: // a move would be wasted
 		return false
 	case d.needsSuccessor(position), c == intact && holder.Draining:
 		if places = d.placesFor(position, false); places == nil && !d.dissolves {
-			b.Stuck = fmt.Sprintf("the pieces of %s have no place: %s", cmp.Or(holder.Address, "a lost disk"), d.noPlace())
+			b.Stuck = fmt.Sprintf("the pieces of %s have no place: %s", cmp.Or(holder.Address, "a lost disk"), d.whyNoPlace())
 		}
 	case idle && d.movedTo(position) != nil:
-		places = []*Server{d.movedTo(position)}
+		places = []*place.Server{d.movedTo(position)}
 	case c == intact && idle && d.mayLeave(position):
 		places = d.placesFor(position, true)
 	}
@@ -241,7 +223,7 @@ func (d *setDecision) replace(position int) bool {
 	case c == intact && holder.Draining:
 		b.Kind, b.Bytes = wire.WorkDrain, 0
 	case c == intact && d.Memory.Move != nil && d.Memory.Move.Number == position && places != nil:
-		b.Kind, d.Moves, d.Remembers = wire.WorkBalance, true, true
+		b.Kind, d.Moves, d.Unfinished = wire.WorkBalance, true, true
 	case c <= unlisted && places == nil && !d.needsSuccessor(position):
 		return false
 	}
@@ -266,14 +248,14 @@ func (d *setDecision) isClosed() bool {
 	return d.Set.State == state.ReadOnly && (d.count(d.takesPuts) == 0 || closed >= d.Set.Scheme.Data)
 }
 
-func (d *setDecision) rebuild(position int, places []*Server, sources []wire.ColumnSource, work wire.WorkKind) {
+func (d *setDecision) rebuild(position int, places []*place.Server, sources []wire.ColumnSource, work wire.WorkKind) {
 	c, id, moves := d.Set.Columns[position], uint32(d.Set.VolumeID(position)), d.condition(position) == intact
 	need := &Need{units: CopyUnits, yields: !d.needsSuccessor(position) && work != wire.WorkDrain}
 	if d.ColumnBytes()*int64(d.Set.Scheme.Data) <= littleBytes {
 		need.units = 1
 	}
 	to := d.pick(places, need)
-	s := SetStep{SetAttempt: SetAttempt{RebuildColumn, position, to.Name}, Need: need, Work: work, Doing: fmt.Sprintf("rebuilding volume %d on %s", id, to.Address)}
+	s := Step{Action: RebuildColumn, Position: position, Server: to.Name, Need: need, Work: work, Doing: fmt.Sprintf("rebuilding volume %d on %s", id, to.Address)}
 	if c.Target != to.Name || !d.needsSuccessor(position) {
 		c.Target, c.Promised = to.Name, max(c.Promised, 1)+1
 		s.Record = d.Set.With(position, c)
@@ -285,8 +267,8 @@ func (d *setDecision) rebuild(position int, places []*Server, sources []wire.Col
 	} else {
 		order.Class = d.repairClass()
 	}
-	s.Orders = append(s.Orders, order)
-	d.Steps = append(d.Steps, s)
+	s.Orders, s.Claims = append(s.Orders, order), space.Claims{string(to.Name): {Takes: d.ColumnBytes()}}
+	d.add(s)
 }
 
 func (d *setDecision) repairClass() string {
@@ -296,27 +278,24 @@ func (d *setDecision) repairClass() string {
 	return iosched.Repair.String()
 }
 
-// complete has a column fetch the fragments that it lacks, and then deletes the former columns that have nothing more to give.
+// complete has a column fetch the fragments that it lacks, and find out which former columns have nothing more to give.
 func (d *setDecision) complete(position int) {
-	r, formers := d.Recorded(position), d.formers(position)
-	if r == nil || d.needsSuccessor(position) || d.isSound(position) && r.Gaps.Skipped == 0 && len(formers) == 0 {
+	r := d.Recorded(position)
+	if r == nil || d.needsSuccessor(position) || d.isSound(position) && r.Gaps.Skipped == 0 && len(d.formers(position)) == 0 {
 		return
 	}
-	d.Remembers = true
-	last, allSound := d.Memory.compared[position], d.count(d.isSound) == len(d.Set.Columns)
+	d.Unfinished = true
+	if sources, positions := d.sources(r); !d.isCompared(position) && positions >= d.Set.Scheme.Data {
+		s := d.command(CompleteColumn, r, wire.StepComplete, r.Column.Phase, "checking")
+		s.Orders[0].Sources, s.Orders[0].Class, s.Need = sources, d.repairClass(), &Need{units: CopyUnits / 4, yields: !hasGaps(r)}
+		s.Compared = Comparison{among: d.appearances(), at: d.Now}
+	}
+}
+
+// isCompared reports whether the last comparison of a column still holds.
+func (d *setDecision) isCompared(position int) bool {
+	last := d.Memory.compared[position]
 	// A comparison that covers a former column reads all fragments. It is not repeated while its result is of no use.
-	outdated := d.Now.Sub(last.at) >= recomparePulses*d.Pulse && (allSound || hasGaps(r) || len(last.covered) == 0)
-	if !slices.Equal(last.among, d.appearances()) || outdated || d.isUnchecked(position) {
-		if sources, positions := d.sources(r); positions >= d.Set.Scheme.Data {
-			s := d.command(CompleteColumn, r, wire.StepComplete, r.Column.Phase, "checking")
-			s.Orders[0].Sources, s.Orders[0].Class, s.Need = sources, d.repairClass(), &Need{units: CopyUnits / 4, yields: !hasGaps(r)}
-		}
-		return
-	}
-	// The proof that a key is dead rests on the other columns. So they all have to be sound.
-	for _, former := range formers {
-		if allSound && slices.Contains(last.covered, wire.ColumnSource{ID: former.ID, Server: former.Server, Epoch: former.Column.Epoch, Former: true}) {
-			d.command(DiscardColumn, former, wire.StepDiscard, wire.ColumnFormer, "deleting the former")
-		}
-	}
+	outdated := d.Now.Sub(last.at) >= recomparePulses*d.Pulse && (d.allSound() || hasGaps(d.Recorded(position)) || len(last.Covered) == 0)
+	return slices.Equal(last.among, d.appearances()) && !outdated && !d.isUnchecked(position)
 }

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"slices"
 
+	"weed/internal/cluster/space"
 	"weed/internal/text/amount"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -58,7 +60,7 @@ func (f *SetFacts) isRedundant(position int) bool {
 	}
 	machines, disks := v.survives()
 	asked := v.Volume.Asked()
-	_, shards := v.groups(nil)
+	_, shards := v.layers(nil)
 	return disks >= asked.Copies()-1 && machines >= f.Machines.Survived(asked) &&
 		!slices.ContainsFunc(shards.pieces, func(p piece) bool { return p.state >= damaged })
 }
@@ -79,19 +81,19 @@ func (f *SetFacts) hasUnknownVolume(position int) bool {
 	return v != nil && v.anyOrphan(func(o *topology.Stray) bool { return o.Info.Collection == f.Set.Collection && o.Info.WholeIn > after })
 }
 
-// dissolve takes a set towards ordinary volumes, if that is due. It returns the positions that repairs have to leave alone.
-func (d *setDecision) dissolve() (taken func(position int) bool) {
+// dissolve takes a set towards ordinary volumes, if that is due.
+func (d *setDecision) dissolve() {
 	if !d.dissolves {
 		if d.Set.Scheme.Parity < d.Set.Placement.Copies()-1 {
 			d.Backlog = append(d.Backlog, Backlog{Kind: wire.WorkEncoding, Stuck: "it needs more parity, but no such scheme fits: add or replace a disk"})
 		}
-		return d.isOrdinary
+		return
 	}
-	d.Stage, d.Remembers = max(d.Stage, Queued), true
+	d.Stage, d.Unfinished = max(d.Stage, Queued), true
 	if d.restsOnGuess() {
-		d.keepGuessed()
+		d.keep(d.Set.ID, 0) // its record waits for the operator, even if no column is reported
 	} else {
-		d.tendVolumes()
+		d.verifyVolumes()
 	}
 	b, position := Backlog{Kind: wire.WorkEncoding, Bytes: d.DataBytes()}, d.Set.Twins.Position
 	switch {
@@ -100,9 +102,6 @@ func (d *setDecision) dissolve() (taken func(position int) bool) {
 	case d.IsDissolved() && d.restsOnGuess():
 		b.Stuck = "the masters have no record of how its stripes became volumes: weed disk giveup deletes the old pieces"
 	case d.IsDissolved():
-		if d.count(d.standsAlone) == d.Set.Scheme.Data {
-			d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{Action: RemoveSet}, Doing: "deleting the parity of dissolved stripes"})
-		}
 	case d.recordTwins():
 		d.Stage, position = Twinned, d.Memory.twinned.Position
 	default:
@@ -111,20 +110,15 @@ func (d *setDecision) dissolve() (taken func(position int) bool) {
 	if d.Backlog = append(d.Backlog, b); d.anyDraining(d.Set.Holders()) {
 		d.Backlog = append(d.Backlog, Backlog{Kind: wire.WorkDrain, Stuck: b.Stuck})
 	}
-	return func(i int) bool { return i == position || d.isOrdinary(i) || d.IsDissolved() }
+	d.taken = func(i int) bool { return i == position || d.isOrdinary(i) || d.IsDissolved() }
 }
 
-// tendVolumes verifies the ordinary volumes, and then deletes their columns.
-func (d *setDecision) tendVolumes() {
+// verifyVolumes verifies the ordinary volumes, so that their columns can go.
+func (d *setDecision) verifyVolumes() {
 	for position := range d.Set.Scheme.Data {
-		switch {
-		case d.standsAlone(position):
-			for _, former := range d.formers(position) {
-				d.command(DiscardColumn, former, wire.StepDiscard, wire.ColumnFormer, "deleting the former")
-			}
-		case d.isOrdinary(position) && d.isRedundant(position):
+		if d.isOrdinary(position) && d.isRedundant(position) && !d.standsAlone(position) {
 			o := d.order(d.memberOf(position).Name, wire.StepVerify, position, 1)
-			d.Steps = append(d.Steps, SetStep{SetAttempt: SetAttempt{VerifyVolume, position, o.Server}, Orders: []ColumnOrder{o},
+			d.add(Step{Action: VerifyVolume, Position: position, Server: o.Server, Orders: []ColumnOrder{o},
 				Need: &Need{units: CopyUnits / 4}, Work: wire.WorkEncoding, Doing: fmt.Sprintf("verifying volume %d", o.ID)})
 		}
 	}
@@ -157,7 +151,7 @@ func (d *setDecision) tendTwins() (waiting bool) {
 		return false
 	}
 	epoch, id := d.Set.Columns[t.Position].Promised, d.Set.VolumeID(t.Position)
-	s := SetStep{SetAttempt: SetAttempt{Action: ReleaseTwins, Position: t.Position}, Work: wire.WorkEncoding, Doing: fmt.Sprintf("releasing the copies of volume %d", id)}
+	s := Step{Action: ReleaseTwins, Position: t.Position, Work: wire.WorkEncoding, Doing: fmt.Sprintf("releasing the copies of volume %d", id)}
 	released, expected := false, false
 	for _, name := range slices.Backward(t.Members) { // the primary then finds its followers
 		if r := d.twinOn(name, t.Position); r != nil {
@@ -166,11 +160,11 @@ func (d *setDecision) tendTwins() (waiting bool) {
 			s.Orders = append(s.Orders, o)
 		}
 		o := d.volumeAt(t.Position).OrphanOn(name)
-		released, expected = released || o != nil && o.Info.WholeIn == epoch, expected || d.Server(name).Presence == Away
+		released, expected = released || o != nil && o.Info.WholeIn == epoch, expected || d.Server(name).Presence == place.Away
 	}
 	switch {
 	case len(s.Orders) > 0: // a twin that comes back late is an ordinary copy that was away
-		d.Steps = append(d.Steps, s)
+		d.add(s)
 	case d.isOrdinary(t.Position):
 	case released:
 		d.record(d.Set.With(t.Position, state.Column{Ordinary: true, Promised: epoch}), fmt.Sprintf("recording volume %d", id))
@@ -212,8 +206,8 @@ func (d *setDecision) nextColumn() int {
 		return -1
 	}
 	return slices.MinFunc(due, func(a, b int) int {
-		return cmp.Or(firstIf(d.needsSuccessor(a), d.needsSuccessor(b)), firstIf(d.isReported(a), d.isReported(b)),
-			firstIf(!d.holder(a).Draining, !d.holder(b).Draining), cmp.Compare(d.free(d.holder(a)).Work, d.free(d.holder(b)).Work))
+		return cmp.Or(place.FirstIf(d.needsSuccessor(a), d.needsSuccessor(b)), place.FirstIf(d.isReported(a), d.isReported(b)),
+			place.FirstIf(!d.holder(a).Draining, !d.holder(b).Draining), cmp.Compare(d.free(d.holder(a)).Work, d.free(d.holder(b)).Work))
 	})
 }
 
@@ -227,7 +221,7 @@ func (d *setDecision) waitsForTurn(position int) bool {
 		return false
 	}
 	last := d.volumeAt(d.Set.Twins.Position)
-	return d.Expanded >= most || d.Stage == Queued && d.Begun >= most || last.Volume != nil && !last.settled()
+	return d.Waiting >= most || d.Stage == Queued && d.Begun >= most || last.Volume != nil && !last.settled()
 }
 
 // twinNext begins the twins of a column. It returns the position of that column or -1, and a lasting obstacle.
@@ -250,30 +244,30 @@ func (d *setDecision) twinNext() (position int, stuck string) {
 	}
 	twins, err := d.placeTwins(position)
 	switch {
-	case err != nil && d.Expanded > 0:
+	case err != nil && d.Waiting > 0:
 		return -1, ""
 	case err != nil:
 		return -1, err.Error()
 	}
-	d.Steps = append(d.Steps, d.twinStep(twins))
+	d.add(d.twinStep(twins))
 	return position, ""
 }
 
-func (d *setDecision) twinStep(t state.Twins) SetStep {
+func (d *setDecision) twinStep(t state.Twins) Step {
 	c := d.Set.Columns[t.Position]
 	c.Target, c.Promised = "", max(c.Promised, 1)+1
 	o := d.order(t.Members[0], wire.StepTwin, t.Position, c.Promised)
 	o.Bytes, o.Twins = uint64(d.ColumnBytes()), wire.Twins{Placement: t.Placement.Byte(), Second: d.Now.Unix()}
 	// The attempt names no server, so that its failures add up wherever it is tried.
-	s := SetStep{SetAttempt: SetAttempt{Action: TwinColumn, Position: t.Position}, Record: d.Set.With(t.Position, c), Work: wire.WorkEncoding, twins: t,
+	s := Step{Action: TwinColumn, Position: t.Position, Record: d.Set.With(t.Position, c), Work: wire.WorkEncoding, twins: t,
 		Need: &Need{units: CopyUnits, yields: d.Missing == 0, source: o.Server}, Doing: fmt.Sprintf("copying volume %d out of its stripes", o.ID)}
 	if d.condition(t.Position) == intact { // deletes wait from now on, because the twins would miss them
 		s.Orders = append(s.Orders, orderFor(d.Recorded(t.Position), wire.StepClose, wire.ColumnFormer))
 	}
-	s.Orders = append(s.Orders, o)
+	s.Orders, s.Claims = append(s.Orders, o), space.Claims{string(o.Server): {Takes: d.ColumnBytes()}}
 	o.Step, o.Sources = wire.StepClone, []wire.ColumnSource{{ID: o.ID, Server: string(o.Server), Epoch: c.Promised, Former: true}}
 	for _, o.Server = range t.Members[1:] {
-		s.Orders = append(s.Orders, o)
+		s.Orders, s.Claims[string(o.Server)] = append(s.Orders, o), space.Claim{Takes: d.ColumnBytes()}
 	}
 	return s
 }

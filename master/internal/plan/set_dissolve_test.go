@@ -7,6 +7,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -23,22 +24,22 @@ func drainedSet(servers int) *SetFacts {
 func TestSetDissolvesOnlyIfNoMoveWillDo(t *testing.T) {
 	wantGuards(t, TwinColumn, func() *SetFacts {
 		f := drainedSet(5)
-		f.Server("4").Presence = Gone
+		f.Server("4").Presence = place.Gone
 		for _, s := range f.Servers { // only the reserves are left
 			s.FreeSlots, s.Free = 0, space.Free{Spare: -1, Work: 500, Volume: 1000}
 		}
 		return f
 	}, map[string]func(*SetFacts){
-		"a spare disk is expected back": func(f *SetFacts) { f.Server("4").Presence = Away },
+		"a spare disk is expected back": func(f *SetFacts) { f.Server("4").Presence = place.Away },
 		"a disk has only died": func(f *SetFacts) {
-			f.Server("3").Draining, f.Server("3").Presence, f.Reports = false, Gone, f.Reports[:3]
+			f.Server("3").Draining, f.Server("3").Presence, f.Reports = false, place.Gone, f.Reports[:3]
 		},
 		"the drain is paused":            func(f *SetFacts) { f.Server("3").Paused = true },
 		"no other scheme is allowed":     func(f *SetFacts) { f.Flag = state.Policy{Mode: state.Named, Scheme: f.Set.Scheme} },
 		"the set is open":                func(f *SetFacts) { f.Set.State = state.Writable },
 		"disks are joining":              func(f *SetFacts) { f.Growing = true },
 		"other sets dissolve":            func(f *SetFacts) { f.Begun = 2 },
-		"an encoding needs the reserve":  func(f *SetFacts) { f.Expanded = 1 },
+		"an encoding needs the reserve":  func(f *SetFacts) { f.Waiting = 1 },
 		"a job needs that space":         func(f *SetFacts) { f.Claims = space.Claims{"2": {Takes: 1}} },
 		"fewer than k columns are there": func(f *SetFacts) { f.Reports = f.Reports[:1] },
 	})
@@ -48,7 +49,7 @@ func TestTwinsSurviveWhatTheirSetSurvives(t *testing.T) {
 	f := drainedSet(5)
 	f.Policies = map[string]state.Policy{"": {Mode: state.Named, Scheme: state.Scheme{Data: 3, Parity: 1}}}
 	s := setStepOf(f, TwinColumn)
-	if s == nil || !slices.Equal(s.twins.Members, []state.ServerID{"1", "2", "4"}) || s.Orders[0].Step != wire.StepClose || len(s.Claims()) != 3 {
+	if s == nil || !slices.Equal(s.twins.Members, []state.ServerID{"1", "2", "4"}) || s.Orders[0].Step != wire.StepClose || len(s.Claims) != 3 {
 		t.Errorf("%+v", s)
 	}
 }
@@ -66,7 +67,7 @@ func dissolvedSet() *SetFacts {
 }
 
 func TestColumnsOfADissolvedSetAreDeletedOnlyIfAllGuardsHold(t *testing.T) {
-	for _, action := range []SetAction{DiscardColumn, RemoveSet} {
+	for _, action := range []Action{DiscardColumn, RemoveSet} {
 		wantGuards(t, action, dissolvedSet, map[string]func(*SetFacts){
 			"a volume is not verified": func(f *SetFacts) { f.Memory.verified[1] = false },
 			"a volume has no record":   func(f *SetFacts) { delete(f.Volumes, 1) },

@@ -8,8 +8,8 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
 	"weed/internal/disk"
-	"weed/internal/erasure"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -22,31 +22,21 @@ type SetFacts struct {
 	Taken   bool              // there is no record, and the volume ids are or were in use
 	Removed []uint64          // the random ids of the reported sets whose records were removed
 	Reports []topology.Column // of servers that are up
-	Memory  SetMemory
+	Memory  Memory
 	Claims  space.Claims // of all running jobs
 	// Volumes has the data positions whose ids have an ordinary volume or ordinary copies, or have had a volume.
 	Volumes map[int]*Facts
 
 	Twinning bool // a step TwinColumn of this set runs
 	Begun    int  // other sets that dissolve, and are not stuck
-	Expanded int  // volumes, and twins of other sets, that wait as copies for their encoding
+	Waiting  int  // volumes, and twins of other sets, that wait as copies for their encoding
 }
 
-// SetMemory is what the leader remembers of a set. Its loss only repeats work.
-type SetMemory struct {
-	compared map[int]comparison      // by position
-	avoid    []state.ServerID        // servers on which a rebuild has failed
-	twinned  *SetStep                // the TwinColumn that has succeeded, until its twins are on record
-	verified [erasure.MaxShards]bool // by position
-	Move     *Move                   // that the balance or an operator wants. Its number is a position
-	GivenUp  []uint64                // the random ids of the sets whose leftovers an operator has given up
-}
-
-// A comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.
-type comparison struct {
+// A Comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.
+type Comparison struct {
 	among   []appearance
 	at      time.Time
-	covered []wire.ColumnSource
+	Covered []wire.ColumnSource // the runner fills this in
 }
 
 // An appearance is a column in one life of its server.
@@ -65,36 +55,6 @@ func (f *SetFacts) appearances() []appearance {
 	}
 	return all
 }
-
-// Note takes in the result of a step that was decided on some facts.
-func (m *SetMemory) Note(f *SetFacts, s *SetStep, status *wire.ColumnStatus, err error) {
-	if m.twinned != nil && s.Action >= RebuildColumn && s.Position == m.twinned.Position { // such a step may lead to the deletion of a twin
-		m.twinned = nil
-	}
-	if s.Action == RebuildColumn {
-		m.Move = nil
-	}
-	switch {
-	case s.Action == TwinColumn && err == nil:
-		m.twinned = s
-	case s.Action == TwinColumn:
-		m.avoid = s.twins.Members
-	case s.Action == VerifyVolume:
-		m.verified[s.Position] = err == nil
-	case s.Action == RebuildColumn && err != nil && slices.Contains(m.avoid, s.Server): // all places have failed, so they take turns
-		m.avoid = []state.ServerID{s.Server}
-	case s.Action == RebuildColumn && err != nil:
-		m.avoid = append(m.avoid, s.Server)
-	case s.Action == CompleteColumn && err == nil:
-		if m.compared == nil {
-			m.compared = map[int]comparison{}
-		}
-		m.compared[s.Position] = comparison{f.appearances(), f.Now, status.Covered}
-	}
-}
-
-// Avoids reports whether a new column has failed on a server.
-func (m *SetMemory) Avoids(server state.ServerID) bool { return slices.Contains(m.avoid, server) }
 
 func (f *SetFacts) find(position int, server state.ServerID, epoch uint64) *topology.Column {
 	for i := range f.Reports {
@@ -133,7 +93,9 @@ func (f *SetFacts) formers(position int) (all []*topology.Column) {
 	return all
 }
 
-func (f *SetFacts) holder(position int) *Server { return f.Server(f.Set.Columns[position].Holder) }
+func (f *SetFacts) holder(position int) *place.Server {
+	return f.Server(f.Set.Columns[position].Holder)
+}
 
 // unwritable has the causes for which a column can't even change its phase.
 const unwritable = wire.ReadOnlyDisk | wire.ReadOnlyFiles
@@ -150,9 +112,9 @@ func (f *SetFacts) condition(position int) condition {
 		return damaged
 	case r != nil:
 		return intact
-	case on.Up && on.Presence < Unknown:
+	case on.Up && on.Presence < place.Unknown:
 		return unlisted
-	case on.Presence == Away && !on.Draining:
+	case on.Presence == place.Away && !on.Draining:
 		return absent
 	}
 	return lost
@@ -171,6 +133,8 @@ func (f *SetFacts) isUnchecked(position int) bool {
 func (f *SetFacts) isSound(position int) bool {
 	return f.condition(position) == intact && !hasGaps(f.Recorded(position)) && !f.isUnchecked(position)
 }
+
+func (f *SetFacts) allSound() bool { return f.count(f.isSound) == len(f.Set.Columns) }
 
 func (f *SetFacts) count(is func(position int) bool) (n int) {
 	for position := range f.Set.Columns {
@@ -219,7 +183,7 @@ func (f *SetFacts) mayBeRead(position int) bool {
 // survives is Facts.survives for the worst stripe. Reports only count the gaps of each column, so all gaps are taken to be in one stripe.
 // But a stripe is called unreadable only if that is certain.
 func (f *SetFacts) survives() (machines, disks int) {
-	g := group{need: f.Set.Scheme.Data, pieces: make([]piece, len(f.Set.Columns))}
+	g := layer{need: f.Set.Scheme.Data, pieces: make([]piece, len(f.Set.Columns))}
 	for position := range g.pieces {
 		g.pieces[position].on = f.holder(position)
 	}
@@ -233,8 +197,8 @@ func (f *SetFacts) survives() (machines, disks int) {
 	return machines, disks
 }
 
-// Witnesses returns the servers on whose reports a deletion rests.
-func (f *SetFacts) Witnesses() (servers []state.ServerID) {
+// witnesses returns the servers on whose reports a deletion rests.
+func (f *SetFacts) witnesses() (servers []state.ServerID) {
 	for i := range f.Reports {
 		servers = append(servers, state.ServerID(f.Reports[i].Server))
 	}

@@ -9,39 +9,40 @@ import (
 	"weed/internal/text/amount"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
 
 // This file says whether a set still fits its cluster, and where its data goes if it does not.
 
-// heir returns the facts of a volume without pieces that has the set's collection, replication and data center.
-func (f *SetFacts) heir() *Facts {
-	v := f.placer(f.Set.Placement, f.Memory.avoid)
-	v.Volume.Collection, v.Volume.Primary = f.Set.Collection, cmp.Or(f.Set.Holders()...)
-	return v
+// request asks for the places of the set's columns, or of the volumes that follow them.
+func (f *SetFacts) request() *place.Request {
+	r := f.Rule(f.Set.Placement).Request(f.Server(cmp.Or(f.Set.Holders()...)).DataCenter, f.Memory.failed)
+	r.Space = func(s *place.Server) int64 { return f.free(s).Final() }
+	return r
 }
 
 func (f *SetFacts) policy() state.Policy {
-	policy, _ := SetWish{Collection: f.Set.Collection}.policy(f.Cluster)
+	policy, _ := f.policyIn(f.Set.Collection)
 	return policy
 }
 
 // movesSuffice reports whether the set's scheme has enough servers, if these had the space. A holder that has failed counts, because it
 // is far cheaper to replace a disk than to store all data again.
 func (f *SetFacts) movesSuffice() bool {
-	holders, v := f.Set.Holders(), f.heir()
-	return SetWish{Placement: f.Set.Placement}.spread(f.Cluster, f.Set.Scheme, nil, func(s *Server) bool {
-		return !s.Replaced && (slices.Contains(holders, s.Name) || v.offers(s) && !s.isBroken())
+	holders, r := f.Set.Holders(), f.request()
+	return r.SpreadAnywhere(f.Set.Scheme, func(s *place.Server) bool {
+		return !s.Replaced && (slices.Contains(holders, s.Name) || r.Offers(s) && !s.IsBroken())
 	}) != nil
 }
 
 // mayDissolve reports whether the policy allows a form for which there are enough servers.
 func (f *SetFacts) mayDissolve() bool {
 	if f.policy().Mode == state.Copies { // the twins need their servers beside the column's holder
-		return len(f.heir().offered(func(*Server) bool { return true })) > f.Set.Placement.Copies()
+		return len(f.request().Offered()) > f.Set.Placement.Copies()
 	}
-	return f.heir().mayNarrow()
+	return f.request().Allows(f.policy())
 }
 
 // MustDissolve reports whether a set dissolves, or is going to.
@@ -97,20 +98,20 @@ func (f *SetFacts) lacksToDissolve() uint64 {
 // placeTwins chooses m+1 servers, so that the volume survives as many losses as its set. It takes fewer only if the servers are too few, or
 // if the operator has asked for copies. Twins use the reserve like a vacuum, but only while no other volume waits for its encoding.
 func (f *SetFacts) placeTwins(position int) (state.Twins, error) {
-	v, bytes, keepsCopies := f.heir(), f.ColumnBytes(), f.policy().Mode == state.Copies
-	servers := v.offered(func(s *Server) bool {
+	r, bytes, keepsCopies := f.request(), f.ColumnBytes(), f.policy().Mode == state.Copies
+	servers := place.Where(r.Offered(), func(s *place.Server) bool {
 		isHolder := s == f.holder(position) && f.isReported(position)
-		return takesColumn(s) && !s.isBroken() && !isHolder && f.volumeAt(position).OrphanOn(s.Name) == nil
+		return takesColumn(s) && !s.IsBroken() && !isHolder && f.volumeAt(position).OrphanOn(s.Name) == nil
 	})
-	hasOlder := func(s *Server) bool {
+	hasOlder := func(s *place.Server) bool {
 		return slices.ContainsFunc(f.formers(position), func(r *topology.Column) bool { return r.Server == string(s.Name) })
 	}
-	slices.SortStableFunc(servers, func(a, b *Server) int {
-		return cmp.Or(firstIf(!f.Memory.Avoids(a.Name), !f.Memory.Avoids(b.Name)), firstIf(hasOlder(a), hasOlder(b)), cmp.Compare(f.free(b).Work, f.free(a).Work))
+	slices.SortStableFunc(servers, func(a, b *place.Server) int {
+		return cmp.Or(cmp.Compare(r.Failed[a.Name], r.Failed[b.Name]), place.FirstIf(hasOlder(a), hasOlder(b)), cmp.Compare(f.free(b).Work, f.free(a).Work))
 	})
-	hasSpace := func(s *Server) bool {
+	hasSpace := func(s *place.Server) bool {
 		free := f.free(s)
-		return s.FreeSlots > 0 && free.Takes(bytes) || !keepsCopies && f.Expanded == 0 && free.Tight() && free.Passes(bytes)
+		return s.FreeSlots > 0 && free.Takes(bytes) || !keepsCopies && f.Waiting == 0 && free.Tight() && free.Passes(bytes)
 	}
 	fewest := max(f.Set.Placement.Copies(), 2)
 	copies := fewest
@@ -120,31 +121,18 @@ func (f *SetFacts) placeTwins(position int) (state.Twins, error) {
 	for ; copies >= fewest; copies-- {
 		p, ok := f.Set.Placement, true
 		if copies > p.Copies() {
-			p, ok = v.raised(copies)
+			p, ok = r.Raised(copies)
 		}
-		if !ok || groupFor(v, p, servers) == nil {
+		if !ok || f.GroupFor(p, servers) == nil {
 			continue
 		}
-		if members := groupFor(v, p, slices.DeleteFunc(servers, func(s *Server) bool { return !hasSpace(s) })); members != nil {
+		if members := f.GroupFor(p, place.Where(servers, hasSpace)); members != nil {
 			return state.Twins{Position: position, Placement: p, Members: members}, nil
 		}
 		break
 	}
 	return state.Twins{}, fmt.Errorf("its large objects need another scheme, and for that %d more disks that are up, each with a free slot and %s of "+
 		"free space. Add or replace a disk, or delete data", max(copies, fewest), amount.Bytes(uint64(bytes)))
-}
-
-// groupFor returns the first of some servers that hold a placement, or nil.
-func groupFor(v *Facts, p blob.Placement, servers []*Server) []state.ServerID {
-	for _, first := range servers {
-		members, w := []state.ServerID(nil), wish{spread: p}
-		for next := []*Server{first}; next != nil; next = v.fitting(w, servers, func(s *Server) bool { return !slices.Contains(members, s.Name) }) {
-			if members, w.beside = append(members, next[0].Name), append(w.beside, next[0].location()); len(members) == p.Copies() {
-				return members
-			}
-		}
-	}
-	return nil
 }
 
 // RehearsePlacement gives the facts another replication. The error is ErrRefused if neither moves nor another scheme can satisfy it.

@@ -11,6 +11,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -24,47 +25,20 @@ type SetWish struct {
 	Placement  blob.Placement
 }
 
-// placer returns the facts of a volume without pieces. So columns are placed by the same functions as shards.
-func (c *Cluster) placer(p blob.Placement, avoid []state.ServerID) *Facts {
-	return &Facts{Cluster: c, Volume: &state.Volume{Layout: state.Layout{Placement: p}}, Memory: Memory{avoid: avoid}}
-}
-
-func (w SetWish) policy(c *Cluster) (p state.Policy, recorded bool) {
-	return c.PolicyOf(&state.Volume{Layout: state.Layout{Collection: w.Collection}})
-}
-
-// spread returns the holders for a scheme among the servers that suit, or nil.
-func (w SetWish) spread(c *Cluster, scheme state.Scheme, avoid []state.ServerID, suits func(*Server) bool) []state.ServerID {
-	f := c.placer(w.Placement, avoid)
-	left := slices.DeleteFunc(slices.Clone(c.Servers), func(s *Server) bool { return s.Draining || !suits(s) })
-	for len(left) >= scheme.Shards() {
-		center := f.best(left, nil, false, suits).DataCenter
-		near := func(s *Server) bool { return w.Placement.DataCenters > 0 || s.DataCenter == center }
-		if holders := f.spread(scheme, slices.DeleteFunc(slices.Clone(left), func(s *Server) bool { return !near(s) }), false); holders != nil {
-			return holders
-		}
-		left = slices.DeleteFunc(left, near)
-	}
-	return nil
-}
-
 // scheme returns the scheme of a new set. Servers count even if they are down or full: a narrower set would cost space for ever, and
 // copies are encoded later. last is the scheme of the newest set.
 func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
-	policy, _ := w.policy(c)
-	schemes := c.autoSchemesFor(w.Placement)
-	if policy.Mode == state.Named {
-		schemes = []state.Scheme{policy.Scheme}
-	}
-	for i, scheme := range slices.DeleteFunc(schemes, c.placer(w.Placement, nil).outgrown) {
+	policy, _ := c.policyIn(w.Collection)
+	r := c.Rule(w.Placement).Request("", nil)
+	for i, scheme := range slices.DeleteFunc(r.Schemes(policy), r.Outgrown) {
 		// Only servers that are up widen the scheme. The record of a replaced disk may stay for ever.
 		widens := policy.Mode != state.Named && last.Data > 0 && scheme.Shards() > last.Shards()
 		// A disk that was given up only keeps the scheme that the store has had, until it is replaced or drained.
-		counts := func(s *Server) bool {
-			return (!widens || s.Presence >= Unknown) && (scheme == last || !s.isForgotten())
+		counts := func(s *place.Server) bool {
+			return (!widens || s.Presence >= place.Unknown) && (scheme == last || !s.IsForgotten())
 		}
 		switch {
-		case !policy.Encodes() || w.spread(c, scheme, nil, counts) == nil:
+		case !policy.Encodes() || r.SpreadAnywhere(scheme, counts) == nil:
 		case c.Depleted && i > 0 && scheme != last: // the missing disks may not be on record
 			return scheme, errors.New("a disk or a volume server is missing")
 		default:
@@ -75,11 +49,13 @@ func (w SetWish) scheme(c *Cluster, last state.Scheme) (state.Scheme, error) {
 }
 
 // takesColumn reports whether a server can create a column now, if it has the space and a slot.
-func takesColumn(s *Server) bool { return s.Presence >= Unknown && s.Columns && !s.Draining }
+func takesColumn(s *place.Server) bool {
+	return s.Presence >= place.Unknown && s.Columns && !s.Draining
+}
 
 // hasSlotsToSpare reports whether a new set leaves some slots on a server: for small objects, for degraded writes and for repairs.
 // Slots that only lack space count, because vacuums bring them back.
-func hasSlotsToSpare(s *Server) bool {
+func hasSlotsToSpare(s *place.Server) bool {
 	const fewest, share, most = 2, 4, 8
 	unused := s.FreeSlots
 	for i := range s.Disks {
@@ -89,7 +65,7 @@ func hasSlotsToSpare(s *Server) bool {
 }
 
 // takesPutsOf reports whether so many new bytes fit now, and after the running jobs. A vacuum does not count, because it has the reserve.
-func takesPutsOf(s *Server, bytes int64, claims space.Claims) bool {
+func takesPutsOf(s *place.Server, bytes int64, claims space.Claims) bool {
 	return s.Free.Takes(bytes) && bytes <= s.Free.With(claims[string(s.Name)]).Final()
 }
 
@@ -102,8 +78,7 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 		return nil, ErrNoStripes
 	}
 	var last state.Scheme
-	var busy []state.ServerID
-	open, parities := 0, map[state.ServerID]int{}
+	open, busy, parities := 0, place.Failures{}, map[state.ServerID]int{}
 	for s := range all {
 		for _, column := range s.Columns[s.Scheme.Data:] {
 			parities[column.Holder]++
@@ -112,7 +87,10 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 			last = s.Scheme
 		}
 		if s.State != state.ReadOnly && (SetWish{s.Collection, s.Placement}) == w {
-			open, busy = open+1, append(busy, s.Holders()...)
+			open++
+			for _, column := range s.Columns {
+				busy[column.Holder]++
+			}
 		}
 	}
 	scheme, err := w.scheme(c, last)
@@ -123,7 +101,7 @@ func (w SetWish) NewSet(c *Cluster, all iter.Seq[*state.Set], claims space.Claim
 	if open > 2*WantedSets(c, scheme) {
 		return nil, errors.New("several disks are down or full")
 	}
-	holders := w.spread(c, scheme, busy, func(s *Server) bool {
+	holders := c.Rule(w.Placement).Request("", busy).SpreadAnywhere(scheme, func(s *place.Server) bool {
 		return takesColumn(s) && hasSlotsToSpare(s) && takesPutsOf(s, s.Free.Volume/shareOfFullSize, claims)
 	})
 	if holders == nil {
@@ -153,7 +131,7 @@ func (f *SetFacts) Opened() *state.Set {
 
 // breaksPolicy reports whether the collection's policy would not give this set. See PolicyOf for recorded.
 func (f *SetFacts) breaksPolicy() (breaks, recorded bool) {
-	policy, recorded := SetWish{Collection: f.Set.Collection}.policy(f.Cluster)
+	policy, recorded := f.policyIn(f.Set.Collection)
 	return !policy.Encodes() || policy.Mode == state.Named && policy.Scheme != f.Set.Scheme, recorded
 }
 
@@ -163,7 +141,7 @@ func (f *SetFacts) isSpent(position int) bool {
 	return r != nil && (r.Column.Phase != wire.ColumnOpen || r.SizeBytes >= f.SizeLimitBytes || r.Causes().Has(wire.ReadOnlyFull))
 }
 
-func (f *SetFacts) free(s *Server) space.Free { return s.Free.With(f.Claims[string(s.Name)]) }
+func (f *SetFacts) free(s *place.Server) space.Free { return s.Free.With(f.Claims[string(s.Name)]) }
 
 // Assignable reports whether all columns take puts, and are as far apart as the writers have asked.
 func (f *SetFacts) Assignable() bool {
@@ -176,16 +154,16 @@ func (f *SetFacts) Assignable() bool {
 }
 
 func (f *SetFacts) excess(holders []state.ServerID) int {
-	return f.excessUnder(f.Set.Placement, f.Set.Scheme, holders)
+	return f.Rule(f.Set.Placement).Excess(f.Set.Scheme, holders)
 }
 
 // placesFor returns the servers for the successor of a column that are equally good, apart from their space. With better, the set must then
 // keep the rule for machines, racks and data centers better than now.
-func (f *SetFacts) placesFor(position int, better bool) []*Server {
+func (f *SetFacts) placesFor(position int, better bool) []*place.Server {
 	return f.placesAmong(f.Servers, position, better)
 }
 
-func (f *SetFacts) placesAmong(servers []*Server, position int, better bool) []*Server {
+func (f *SetFacts) placesAmong(servers []*place.Server, position int, better bool) []*place.Server {
 	planned, own := f.Set.Holders(), f.Set.Columns[position]
 	for i, c := range f.Set.Columns {
 		if i != position {
@@ -196,47 +174,33 @@ func (f *SetFacts) placesAmong(servers []*Server, position int, better bool) []*
 	if better {
 		most--
 	}
-	hasOlder := func(s *Server) bool {
+	hasOlder := func(s *place.Server) bool {
 		return s.Name == own.Holder && f.isReported(position) && !f.Recorded(position).Causes().Has(unwritable) ||
 			slices.ContainsFunc(f.formers(position), func(r *topology.Column) bool { return r.Server == string(s.Name) })
 	}
-	suits := func(s *Server) bool {
+	bytes := max(f.ColumnBytes(), 1)
+	takes := func(s *place.Server) bool { return f.free(s).Takes(bytes) }
+	suits := func(s *place.Server) bool {
+		lends := f.needsSuccessor(position) && (f.free(s).Lends(bytes) || (s.Name == own.Holder || hasOlder(s)) && f.free(s).Passes(bytes))
 		near := f.Set.Placement.DataCenters > 0 || slices.ContainsFunc(others, func(name state.ServerID) bool { return f.Server(name).DataCenter == s.DataCenter })
 		// A holder whose own column is being replaced counts too, because that rebuild may be given up.
 		taken := slices.Contains(others, s.Name) || s.Name != own.Holder && slices.Contains(f.Set.Holders(), s.Name)
 		// A nearly full disk reports no free slot, but has one for the column that it had before.
 		hasSlot := s.FreeSlots > 0 || hasOlder(s) || s.Name == own.Target || s.Name == own.Holder
-		return near && !taken && takesColumn(s) && hasSlot && f.excess(append(slices.Clip(others), s.Name)) <= most
+		return near && !taken && takesColumn(s) && hasSlot && (takes(s) || lends) && f.excess(append(slices.Clip(others), s.Name)) <= most
 	}
-	p := f.placer(f.Set.Placement, f.Memory.avoid)
-	apart := p.ranking(others, false)
-	rank := func(a, b *Server) int {
-		return cmp.Or(firstIf(!p.Memory.Avoids(a.Name), !p.Memory.Avoids(b.Name)), firstIf(a.Name == own.Target, b.Name == own.Target),
-			firstIf(hasOlder(a), hasOlder(b)), firstIf(a.Name == own.Holder, b.Name == own.Holder), apart(a, b))
-	}
-	bytes := max(f.ColumnBytes(), 1)
-	for _, inReserve := range []bool{false, true} { // a repair uses the reserve of a disk only if no other disk has space
-		places := slices.DeleteFunc(slices.Clone(servers), func(s *Server) bool {
-			free := f.free(s)
-			lends := inReserve && f.needsSuccessor(position) && (free.Lends(bytes) || (s.Name == own.Holder || hasOlder(s)) && free.Passes(bytes))
-			return !free.Takes(bytes) && !lends || !suits(s)
-		})
-		if len(places) > 0 {
-			slices.SortStableFunc(places, func(a, b *Server) int { return cmp.Or(rank(a, b), cmp.Compare(f.free(b).Final(), f.free(a).Final())) })
-			best := places[0]
-			return slices.DeleteFunc(places, func(s *Server) bool { return rank(s, best) > 0 })
-		}
-	}
-	return nil
+	return f.request().Fill(place.Vacancy{Beside: others, Suits: suits, Takes: takes, Prefer: func(a, b *place.Server) int {
+		return cmp.Or(place.FirstIf(a.Name == own.Target, b.Name == own.Target), place.FirstIf(hasOlder(a), hasOlder(b)), place.FirstIf(a.Name == own.Holder, b.Name == own.Holder))
+	}}, servers)
 }
 
 // mayMove reports whether a column of a sound set may go to a server, although nothing forces it to.
-func (f *SetFacts) mayMove(position int, to *Server) bool {
-	return f.count(f.isSound) == len(f.Set.Columns) && to != f.holder(position) && f.placesAmong([]*Server{to}, position, false) != nil
+func (f *SetFacts) mayMove(position int, to *place.Server) bool {
+	return f.allSound() && to != f.holder(position) && f.placesAmong([]*place.Server{to}, position, false) != nil
 }
 
 // movedTo returns the server to which the balance or an operator moves a column, or nil.
-func (f *SetFacts) movedTo(position int) *Server {
+func (f *SetFacts) movedTo(position int) *place.Server {
 	if m := f.Memory.Move; m != nil && m.Number == position && f.mayMove(position, f.Server(m.To)) {
 		return f.Server(m.To)
 	}
@@ -258,7 +222,7 @@ func (f *SetFacts) needsSuccessor(position int) bool {
 	return c == lost || c == damaged || c == intact && f.Recorded(position).Column.Phase == wire.ColumnFormer
 }
 
-func (f *SetFacts) noPlace() string {
+func (f *SetFacts) whyNoPlace() string {
 	return fmt.Sprintf("large objects in stripes of %s need %d disks with free space, each with a volume server of its own, within the limits for "+
 		"machines, racks and data centers. Add or replace a disk", f.Set.Scheme, f.Set.Scheme.Shards())
 }

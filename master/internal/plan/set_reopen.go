@@ -14,7 +14,7 @@ const reopenShare = 10
 
 // Reopening returns the step that opens a closed set in the place of a new set, or nil. Its record follows its orders: a leader that fails
 // in between leaves epochs above all promises, and the next leader records and closes those.
-func (f *SetFacts) Reopening(w SetWish, scheme state.Scheme) *SetStep {
+func (f *SetFacts) Reopening(w SetWish, scheme state.Scheme) *Step {
 	fits := func(position int) bool {
 		r, on := f.Recorded(position), f.holder(position)
 		return f.isSound(position) && r.Gaps.Skipped == 0 && r.Column.Phase == wire.ColumnClosed && !r.ReadOnly && takesColumn(on) &&
@@ -23,7 +23,7 @@ func (f *SetFacts) Reopening(w SetWish, scheme state.Scheme) *SetStep {
 	if !w.MayReopen(f.Set, scheme) || len(f.Reports) != len(f.Set.Columns) || f.count(fits) < len(f.Set.Columns) || f.IsMisplaced() {
 		return nil
 	}
-	s := &SetStep{Record: f.Set.In(state.Writable)}
+	s := &Step{Record: f.Set.In(state.Writable)}
 	for position, c := range f.Set.Columns {
 		o := orderFor(f.Recorded(position), wire.StepReopen, wire.ColumnClosed)
 		c.Promised++

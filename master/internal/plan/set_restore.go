@@ -5,6 +5,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -29,15 +30,15 @@ func PlaceRestore(f *SetFacts, asked *wire.SetRestore) wire.RestoredSet {
 
 // placeSaved returns nil unless the parity has a place, too.
 func placeSaved(f *SetFacts, asked *wire.SetRestore) (places []wire.ColumnPlace) {
-	w := SetWish{asked.Collection, blob.PlacementFromByte(asked.Column.Replication)}
+	r := f.Rule(blob.PlacementFromByte(asked.Column.Replication)).Request("", nil)
 	scheme := state.Scheme{Data: int(asked.Column.Data), Parity: int(asked.Column.Parity)}
-	if policy, _ := w.policy(f.Cluster); policy.Mode == state.Copies || f.placer(w.Placement, nil).outgrown(scheme) {
+	if policy, _ := f.policyIn(asked.Collection); policy.Mode == state.Copies || r.Outgrown(scheme) {
 		return nil
 	}
-	holders := w.spread(f.Cluster, scheme, nil, func(s *Server) bool {
+	holders := r.SpreadAnywhere(scheme, func(s *place.Server) bool {
 		return takesColumn(s) && s.FreeSlots >= asked.Slots && f.free(s).Takes(asked.Bytes)
 	})
-	if holders == nil || f.excessUnder(w.Placement, scheme, holders) > 0 {
+	if holders == nil {
 		return nil
 	}
 	// Reads leave parity alone, so the random id of the set chooses its disks.

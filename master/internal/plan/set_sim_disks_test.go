@@ -245,22 +245,22 @@ func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (e
 	} else if old != nil && step != wire.StepClone {
 		job.Local = wire.ColumnSource{ID: uint32(job.ID), Server: string(h.name), Epoch: old.Epoch, Former: true}
 	}
-	draft, life := newSimColumn(job.Column), h.life
-	job.Append = draft.append
-	switch draft.twin = step != wire.StepRebuild; {
+	built, life := newSimColumn(job.Column), h.life
+	job.Append = built.append
+	switch built.twin = step != wire.StepRebuild; {
 	case step == wire.StepClone:
 		err = job.Clone()
 	case step == wire.StepTwin && w.bug != twinsSkipKeys:
 		err = job.Twin()
 	default:
-		draft.result, err = job.Rebuild()
+		built.result, err = job.Rebuild()
 	}
 	if err != nil || h.life != life {
 		return errSim
 	}
-	h.disk[job.ID] = draft
+	h.disk[job.ID] = built
 	for _, s := range w.rows {
-		if _, has := draft.fragments[s.key]; !has && s.set.ID == draft.Set && (draft.twin || w.isInAll(s, job.Sources)) {
+		if _, has := built.fragments[s.key]; !has && s.set.ID == built.Set && (built.twin || w.isInAll(s, job.Sources)) {
 			w.failf("the rebuilt volume %d lacks the stripe %d, although it is a twin or all its sources have that", job.ID, s.key)
 		}
 	}

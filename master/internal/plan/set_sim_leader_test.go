@@ -9,6 +9,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -17,14 +18,14 @@ import (
 type setLeader struct {
 	tree    *topology.Tree
 	began   time.Time
-	memory  map[blob.VolumeID]SetMemory
+	memory  map[blob.VolumeID]Memory
 	running []*simSetStep
 }
 
 type simSetStep struct {
-	SetStep // without the parts that are done
-	facts   *SetFacts
-	begun   bool
+	Step  // without the parts that are done
+	facts *SetFacts
+	begun bool
 }
 
 // elect replaces the leader. The commands that it has sent still arrive.
@@ -34,7 +35,7 @@ func (w *setSim) elect() {
 			w.late = append(w.late, s.Orders[0])
 		}
 	}
-	w.setLeader = setLeader{tree: topology.New(topology.Config{Pulse: time.Second}), began: w.now, memory: map[blob.VolumeID]SetMemory{}}
+	w.setLeader = setLeader{tree: topology.New(topology.Config{Pulse: time.Second}), began: w.now, memory: map[blob.VolumeID]Memory{}}
 	for _, h := range w.holders {
 		w.machine.Apply(state.PutServer(state.Server{ID: h.name}).Bytes())
 		w.tree.Assume(w.now, topology.LocationOf(&wire.Heartbeat{URL: string(h.name)}), 1)
@@ -80,18 +81,18 @@ func (w *setSim) pulse() {
 }
 
 func (w *setSim) survey() *Cluster {
-	c := &Cluster{Now: w.now, Pulse: time.Second, Flag: state.Policy{Mode: state.Named, Scheme: w.scheme}, SizeLimitBytes: 12, Blind: w.now.Equal(w.began)}
+	c := &Cluster{Now: w.now, Pulse: time.Second, Flag: state.Policy{Mode: state.Named, Scheme: w.scheme}, Map: place.Map{SizeLimitBytes: 12}, Blind: w.now.Equal(w.began)}
 	if w.wantsCopies {
 		c.Flag = state.Policy{Mode: state.Copies}
 	}
-	all := map[state.ServerID]*Server{}
+	all := map[state.ServerID]*place.Server{}
 	for _, h := range w.holders {
 		p := w.tree.Presence(0, string(h.name))
-		s := &Server{Name: h.name, Address: string(h.name), Up: p.Here, Columns: true, Codes: true, Draining: h.draining, FreeSlots: 9, Free: space.FreeOf(nil, 110)}
+		s := &place.Server{Name: h.name, Address: string(h.name), Up: p.Here, Columns: true, Codes: true, Draining: h.draining, FreeSlots: 9, Free: space.FreeOf(nil, 110)}
 		if all[h.name] = s; p.Heard {
-			s.Presence = Ready
+			s.Presence = place.Ready
 		} else if p.Here || w.now.Sub(p.LastSeen) < 4*time.Second {
-			s.Presence = Away
+			s.Presence = place.Away
 		}
 	}
 	c.SetServers(all)
@@ -168,8 +169,10 @@ func (w *setSim) round() (atRest bool) {
 		o := DecideSet(f)
 		atRest = atRest && o.IsAtRest()
 		for _, s := range o.Steps {
-			if !slices.ContainsFunc(w.running, func(other *simSetStep) bool { return other.facts.First == first && other.Excludes(s.SetAttempt) }) {
-				w.running = append(w.running, &simSetStep{SetStep: s, facts: f})
+			if !slices.ContainsFunc(w.running, func(other *simSetStep) bool {
+				return other.facts.First == first && other.Attempt().Excludes(s.Attempt())
+			}) {
+				w.running = append(w.running, &simSetStep{Step: s, facts: f})
 			}
 		}
 	}
@@ -177,11 +180,10 @@ func (w *setSim) round() (atRest bool) {
 }
 
 func (w *setSim) confirms(s *simSetStep) bool {
-	if slices.ContainsFunc(s.facts.Witnesses(), func(name state.ServerID) bool { return !w.report(w.holder(name)) }) {
+	if slices.ContainsFunc(s.Witnesses, func(name state.ServerID) bool { return !w.report(w.holder(name)) }) {
 		return false
 	}
-	f := w.facts(w.survey(), s.facts.First)
-	return f.Set == s.facts.Set && slices.ContainsFunc(DecideSet(f).Steps, func(other SetStep) bool { return other.SetAttempt == s.SetAttempt })
+	return s.IsAmong(DecideSet(w.facts(w.survey(), s.facts.First)).Steps)
 }
 
 // advance takes the next part of one step.
@@ -220,7 +222,10 @@ func (w *setSim) send(s *simSetStep) bool {
 		return true
 	}
 	memory := w.memory[s.facts.First]
-	memory.Note(s.facts, &s.SetStep, &status, err)
+	if s.Compared.Covered = status.Covered; err != nil && o.Builds() {
+		err = &PartError{err, o.Server}
+	}
+	memory.Note(&s.Step, err)
 	w.memory[s.facts.First] = memory
 	return err == nil
 }

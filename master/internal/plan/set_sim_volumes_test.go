@@ -5,6 +5,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -31,12 +32,12 @@ func (w *setSim) volumeFacts(c *Cluster, first blob.VolumeID) map[int]*Facts {
 		f.Volume, _ = w.machine.Volume(f.ID)
 		for _, h := range w.holders {
 			epoch, reported := h.reported[f.ID]
-			reported = reported && c.Server(h.name).Presence == Ready
+			reported = reported && c.Server(h.name).Presence == place.Ready
 			if f.Volume != nil && f.isMember(h.name) {
 				epoch, reported = f.Volume.Epoch, reported || w.bug == copiesGoUncounted
 				f.Members = append(f.Members, Member{h.name, reported, wire.VolumeInfo{InSync: true, CopyEpoch: epoch, WholeIn: epoch}})
 			} else if reported {
-				f.Orphans = append(f.Orphans, topology.Stray{At: new(c.Server(h.name).location()), Info: wire.VolumeInfo{WholeIn: epoch}})
+				f.Orphans = append(f.Orphans, topology.Stray{At: new(c.Server(h.name).Location()), Info: wire.VolumeInfo{WholeIn: epoch}})
 			}
 		}
 		all[position] = f

@@ -9,6 +9,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -79,7 +80,7 @@ func (f *SetFacts) rehearse(position int) bool {
 	return places != nil
 }
 
-func (f *SetFacts) assume(position int, to *Server) {
+func (f *SetFacts) assume(position int, to *place.Server) {
 	c := f.Set.Columns[position]
 	c.Target, to.FreeSlots, to.Free = to.Name, to.FreeSlots-1, to.Free.With(space.Claim{Takes: f.ColumnBytes()})
 	f.Set = f.Set.With(position, c)
@@ -112,7 +113,7 @@ func (check *drainCheck) drainSet(f *SetFacts) {
 			continue
 		}
 		if check.homeless, check.failed[on.Name] = check.homeless+1, true; check.example == "" {
-			check.example, check.advice = fmt.Sprintf("volume %d", f.Set.VolumeID(position)), f.noPlace()
+			check.example, check.advice = fmt.Sprintf("volume %d", f.Set.VolumeID(position)), f.whyNoPlace()
 		}
 	}
 }
@@ -133,7 +134,7 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 		on := f.holder(position)
 		switch broken := topology.BrokenDisks(on.Disks); {
 		case c.Holder == "" || f.isReported(position) || on.Loss != node.NotLost:
-		case on.Presence < Unknown:
+		case on.Presence < place.Unknown:
 			return node.MayReturn(on.Address)
 		case len(broken) > 0:
 			return fmt.Errorf("the disk of %s on %s %s: %w", broken[0].Dir, on.Address, broken[0].Predicate(), brokenDisk)

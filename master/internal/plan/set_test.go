@@ -9,18 +9,19 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
 
 // closedSet returns a sound set of 2+2 with a stripe, on the first four of some servers. Each has a rack of its own.
 func closedSet(servers int) *SetFacts {
-	f := &SetFacts{Cluster: &Cluster{Pulse: 1, SizeLimitBytes: 1000, Flag: state.Policy{Mode: state.Auto}}, First: 1,
+	f := &SetFacts{Cluster: &Cluster{Pulse: 1, Map: place.Map{SizeLimitBytes: 1000}, Flag: state.Policy{Mode: state.Auto}}, First: 1,
 		Set: &state.Set{ID: 9, First: 1, Scheme: state.Scheme{Data: 2, Parity: 2}, State: state.ReadOnly}}
-	all := map[state.ServerID]*Server{}
+	all := map[state.ServerID]*place.Server{}
 	for i := range servers {
 		name := simName(i)
-		all[name] = &Server{Name: name, Rack: string(name), Presence: Ready, Up: true, Columns: true, FreeSlots: 9, Free: space.FreeOf(nil, 1000)}
+		all[name] = &place.Server{Name: name, Rack: string(name), Presence: place.Ready, Up: true, Columns: true, FreeSlots: 9, Free: space.FreeOf(nil, 1000)}
 		if i < f.Set.Scheme.Shards() {
 			f.Set.Columns = append(f.Set.Columns, state.Column{Holder: name, Epoch: 2, Promised: 2})
 			f.Reports = append(f.Reports, topology.Column{Server: string(name),
@@ -31,7 +32,7 @@ func closedSet(servers int) *SetFacts {
 	return f
 }
 
-func setStepOf(f *SetFacts, action SetAction) *SetStep {
+func setStepOf(f *SetFacts, action Action) *Step {
 	for _, s := range DecideSet(f).Steps {
 		if s.Action == action {
 			return &s
@@ -41,7 +42,7 @@ func setStepOf(f *SetFacts, action SetAction) *SetStep {
 }
 
 // wantGuards checks that some facts give a step, and that each change alone prevents it.
-func wantGuards(t *testing.T, action SetAction, facts func() *SetFacts, changes map[string]func(*SetFacts)) {
+func wantGuards(t *testing.T, action Action, facts func() *SetFacts, changes map[string]func(*SetFacts)) {
 	t.Helper()
 	if setStepOf(facts(), action) == nil {
 		t.Fatal("the step is not taken")
@@ -59,7 +60,7 @@ func wantGuards(t *testing.T, action SetAction, facts func() *SetFacts, changes 
 func TestFormerColumnIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 	compare := func(f *SetFacts, epoch uint64) {
 		covered := wire.ColumnSource{ID: 1, Server: "4", Epoch: epoch, Former: true}
-		f.Memory.Note(f, &SetStep{SetAttempt: SetAttempt{Action: CompleteColumn}}, &wire.ColumnStatus{Covered: []wire.ColumnSource{covered}}, nil)
+		f.Memory.Note(&Step{Action: CompleteColumn, Compared: Comparison{f.appearances(), f.Now, []wire.ColumnSource{covered}}}, nil)
 	}
 	wantGuards(t, DiscardColumn, func() *SetFacts {
 		f := closedSet(5)
@@ -99,7 +100,7 @@ func TestEmptySetIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 func TestColumnIsRebuiltOnlyIfAllGuardsHold(t *testing.T) {
 	wantGuards(t, RebuildColumn, func() *SetFacts {
 		f := closedSet(4)
-		f.Reports, f.Server("1").Presence = f.Reports[2:], Away
+		f.Reports, f.Server("1").Presence = f.Reports[2:], place.Away
 		f.Server("0").FreeSlots, f.Server("0").Free = 0, space.Free{Work: 500, Volume: 1000} // it will be as full as the disk before it
 		return f
 	}, map[string]func(*SetFacts){
@@ -157,9 +158,9 @@ func TestReplacedDiskDoesNotWidenNewSets(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for presence, want := range map[Presence]int{Gone: 4, Away: 4, Ready: 6} {
+	for presence, want := range map[place.Presence]int{place.Gone: 4, place.Away: 4, place.Ready: 6} {
 		c := closedSet(8).Cluster
-		c.Servers[0].Presence, c.Depleted = presence, presence != Ready
+		c.Servers[0].Presence, c.Depleted = presence, presence != place.Ready
 		if s, err := w.NewSet(c, slices.Values([]*state.Set{first}), nil); err != nil || s.Scheme.Data != want {
 			t.Errorf("the eighth disk has the presence %d: %+v, %v", presence, s, err)
 		}

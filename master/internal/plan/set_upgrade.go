@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
@@ -13,7 +14,7 @@ import (
 // the older server could not take a lost column, and the first set ends the masters' way back.
 func checkUpgraded(c *Cluster) error {
 	for _, s := range c.Servers {
-		if s.Presence >= Unknown && !s.Columns {
+		if s.Presence >= place.Unknown && !s.Columns {
 			return fmt.Errorf("the volume server %s is too old for stripes: upgrade it", s.Address)
 		}
 	}

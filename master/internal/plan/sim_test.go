@@ -15,12 +15,13 @@ import (
 	"weed/internal/test/seeded"
 	"weed/internal/test/thin"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
 // leader is what the leading master believes. Reports and lists are as old as each server's last heartbeat.
 type leader struct {
-	presence map[state.ServerID]Presence
+	presence map[state.ServerID]place.Presence
 	reports  map[state.ServerID]wire.VolumeInfo
 	lists    map[state.ServerID][]Shard
 	memory   Memory
@@ -63,7 +64,7 @@ func newSim(seed uint64, decide func(*Facts) Outlook, seen map[string]int) *sim 
 	for i, at := range strings.Fields(kind.places) {
 		name := state.ServerID(fmt.Sprint("s", i))
 		s.servers = append(s.servers, &simServer{up: true, shards: map[shardKey]simShard{}, plans: map[uint64]bool{},
-			Server: Server{Name: name, Address: string(name), DataCenter: at[:1], Rack: at[1:], Codes: true, FreeSlots: 1,
+			Server: place.Server{Name: name, Address: string(name), DataCenter: at[:1], Rack: at[1:], Codes: true, FreeSlots: 1,
 				Free: space.Free{Spare: 1<<42 + s.rng.Int64N(9), Work: 1 << 43, Volume: 1 << 40}}})
 	}
 	s.asked, _ = blob.ParsePlacement(kind.replications[s.rng.IntN(len(kind.replications))])
@@ -101,9 +102,9 @@ func (s *sim) resolve() {
 func (s *sim) elect() {
 	s.resolve()
 	s.note("a new leader")
-	s.leader = leader{presence: map[state.ServerID]Presence{}, reports: map[state.ServerID]wire.VolumeInfo{}, lists: map[state.ServerID][]Shard{}}
+	s.leader = leader{presence: map[state.ServerID]place.Presence{}, reports: map[state.ServerID]wire.VolumeInfo{}, lists: map[state.ServerID][]Shard{}}
 	for _, at := range s.servers {
-		s.presence[at.Name] = Away
+		s.presence[at.Name] = place.Away
 	}
 }
 
@@ -113,10 +114,10 @@ func (s *sim) hear(at *simServer) {
 	delete(s.lists, at.Name)
 	delete(s.unseen, at.Name)
 	if !at.up {
-		s.presence[at.Name] = min(s.presence[at.Name], Away)
+		s.presence[at.Name] = min(s.presence[at.Name], place.Away)
 		return
 	}
-	s.presence[at.Name] = Ready
+	s.presence[at.Name] = place.Ready
 	if c := at.copy; c != nil {
 		info := wire.VolumeInfo{SizeBytes: s.length, LogLength: s.length, FileCount: s.files, DeletedByteCount: c.deleted, CompactFloor: c.floor,
 			CompactRevision: c.revision, Code: c.code, CopyEpoch: s.volume().Epoch, InSync: slices.Contains(s.volume().Members, at.Name)}
@@ -140,7 +141,7 @@ func (s *sim) hearAll() {
 
 func (s *sim) facts() *Facts {
 	s.lastCode++
-	f := &Facts{Cluster: &Cluster{byName: map[state.ServerID]*Server{}, Now: time.Unix(1e9, 0), Flag: s.flag, SizeLimitBytes: 1 << 40, GarbageThreshold: 0.3},
+	f := &Facts{Cluster: &Cluster{Now: time.Unix(1e9, 0), Flag: s.flag, Map: place.Map{ByName: map[state.ServerID]*place.Server{}, SizeLimitBytes: 1 << 40}, GarbageThreshold: 0.3},
 		ID: simVolume, Volume: s.volume(), Memory: s.memory, Turn: true, MayExpand: true, NewCode: 2*s.lastCode + 1}
 	if s.learner != nil {
 		f.Memory.Transfer.To = s.learner.Name
@@ -148,8 +149,8 @@ func (s *sim) facts() *Facts {
 	for _, at := range s.servers {
 		believed := at.Server
 		believed.Presence = s.presence[at.Name]
-		f.Depleted = f.Depleted || believed.Presence == Gone
-		f.Servers, f.byName[at.Name], f.Shards = append(f.Servers, &believed), &believed, append(f.Shards, s.lists[at.Name]...)
+		f.Depleted = f.Depleted || believed.Presence == place.Gone
+		f.Servers, f.ByName[at.Name], f.Shards = append(f.Servers, &believed), &believed, append(f.Shards, s.lists[at.Name]...)
 	}
 	for _, name := range f.Volume.Members {
 		info, reported := s.reports[name]
@@ -242,7 +243,7 @@ func (s *sim) act(faults bool) (acted bool, violation error) {
 			st = &steps[s.rng.IntN(len(steps))]
 		}
 	}
-	if st.Confirm && st.Order.Code == s.volume().Coding().Code.ID { // other deletions must be safe even if the reports fail
+	if st.Witnesses != nil && st.Order.Code == s.volume().Coding().Code.ID { // other deletions must be safe even if the reports fail
 		for _, name := range s.volume().Members {
 			s.hear(s.server(name))
 		}
@@ -259,7 +260,9 @@ func (s *sim) act(faults bool) (acted bool, violation error) {
 		s.resolve()
 		s.proposed = state.SetErasure(st.Change).Bytes()
 	case fate <= 2 && faults && st.Action == Send:
-		st.Confirm = st.Order.Code == s.volume().Coding().Code.ID
+		if st.Order.Code != s.volume().Coding().Code.ID {
+			st.Witnesses = nil
+		}
 		for _, part := range st.Parts() {
 			part.Order.Fed = false // each order arrives by itself
 			s.late = append(s.late, part)
@@ -287,7 +290,7 @@ func (s *sim) deliver() error {
 	st := s.late[i]
 	s.late = slices.Delete(s.late, i, i+1)
 	at, key, code := s.server(st.Server), shardKey{st.Order.Code, st.Order.Number}, s.volume().Coding().Code
-	if st.Order.Step == wire.StepDelete && st.Confirm && code.ID == key.code && !s.mayLose(at, false, key) {
+	if st.Order.Step == wire.StepDelete && st.Witnesses != nil && code.ID == key.code && !s.mayLose(at, false, key) {
 		return nil
 	}
 	s.note("late: %s", st.Doing)
@@ -318,8 +321,8 @@ func (s *sim) fault() {
 	case 4, 5:
 		s.elect()
 	case 6:
-		if at.up && s.presence[at.Name] == Ready {
-			s.presence[at.Name] = Unknown
+		if at.up && s.presence[at.Name] == place.Ready {
+			s.presence[at.Name] = place.Unknown
 		}
 	case 7:
 		var b bytes.Buffer
@@ -400,8 +403,8 @@ func (s *sim) run() error {
 			s.tendGroup()
 		case n < 87:
 			at.up = true
-		case n < 91 && !at.up && s.presence[at.Name] == Away:
-			s.presence[at.Name] = Gone
+		case n < 91 && !at.up && s.presence[at.Name] == place.Away:
+			s.presence[at.Name] = place.Gone
 		case n < 91:
 		case n < 93 && len(s.late) > 0:
 			err = s.deliver()

@@ -9,6 +9,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -40,7 +41,7 @@ type simShard struct {
 }
 
 type simServer struct {
-	Server
+	place.Server
 	up     bool
 	copy   *simCopy
 	shards map[shardKey]simShard

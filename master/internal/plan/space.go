@@ -3,27 +3,20 @@ package plan
 import (
 	"slices"
 
-	"weed/internal/blob"
 	"weed/internal/cluster/space"
+	"weed/master/internal/place"
 	"weed/master/state"
 )
 
 // free returns the free space of a server beside the jobs of other volumes.
-func (f *Facts) free(s *Server) space.Free { return s.Free.With(f.Others.On(string(s.Name))) }
+func (f *Facts) free(s *place.Server) space.Free { return s.Free.With(f.Others.On(string(s.Name))) }
 
 // freeAfter is free for the volume's next code, which replaces its plain copies and its shards.
-func (f *Facts) freeAfter(s *Server) space.Free {
+func (f *Facts) freeAfter(s *place.Server) space.Free {
 	return f.free(s).With(space.Claim{Frees: f.plainBytesOn(s) + f.shardBytesOn(s)})
 }
 
-func (f *Facts) plainBytesOn(s *Server) int64 {
-	if m := f.first(func(m *Member) bool { return m.Name == s.Name && m.Code == 0 }); m != nil {
-		return int64(m.SizeBytes)
-	}
-	return 0
-}
-
-func (f *Facts) shardBytesOn(s *Server) (bytes int64) {
+func (f *Facts) shardBytesOn(s *place.Server) (bytes int64) {
 	for _, listed := range f.Shards {
 		if listed.On == s.Name {
 			bytes += listed.Bytes
@@ -40,13 +33,13 @@ func (f *Facts) isExpanded() bool {
 
 // keepsShard reports whether a server has the space for a shard of the next code in the end. A shard that replaces a larger shard
 // always fits, or a full disk could never be vacuumed.
-func (f *Facts) keepsShard(s *Server, bytes int64) bool {
+func (f *Facts) keepsShard(s *place.Server, bytes int64) bool {
 	return bytes+f.marginOn(s) <= f.freeAfter(s).Final() || bytes <= f.shardBytesOn(s)
 }
 
 // marginOn returns what new shards leave on a disk that is much smaller than the others, until the whole store is nearly full. Its
 // reserve still grows when it gets a volume or an index. Without a margin, it would then be reported as full for most of the store's life.
-func (f *Facts) marginOn(s *Server) int64 {
+func (f *Facts) marginOn(s *place.Server) int64 {
 	if f.Tight || 2*s.Free.Volume > f.VolumeBytes {
 		return 0
 	}
@@ -54,13 +47,13 @@ func (f *Facts) marginOn(s *Server) int64 {
 }
 
 // mayKeepShard is keepsShard if the running jobs fail, or have been counted twice. With borrows, the reserve counts too.
-func (f *Facts) mayKeepShard(s *Server, bytes int64, borrows bool) bool {
+func (f *Facts) mayKeepShard(s *place.Server, bytes int64, borrows bool) bool {
 	r := f.freeAfter(s).With(space.Claim{Takes: -f.Others.On(string(s.Name)).Takes})
 	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees)
 }
 
 // buildsShard reports whether a server has the space to build a shard of the next code, beside all that it still holds then.
-func (f *Facts) buildsShard(s *Server, bytes int64, borrows bool) bool {
+func (f *Facts) buildsShard(s *place.Server, bytes int64, borrows bool) bool {
 	r := f.free(s)
 	if f.Volume.Coding().Code.ID != 0 { // the members get plain copies first, and then the old shards are deleted
 		if bytes -= f.shardBytesOn(s); f.isMember(s.Name) && f.plainBytesOn(s) == 0 {
@@ -73,7 +66,7 @@ func (f *Facts) buildsShard(s *Server, bytes int64, borrows bool) bool {
 }
 
 // takesShard reports whether a server has the space for a shard of the recorded code.
-func (f *Facts) takesShard(code *state.Code, number int, s *Server) bool {
+func (f *Facts) takesShard(code *state.Code, number int, s *place.Server) bool {
 	r, bytes := f.free(s), int64(f.shardBytes(code))
 	switch {
 	case slices.ContainsFunc(f.Shards, func(there Shard) bool { return there.On == s.Name && there.Code == code.ID && !there.Damaged }):
@@ -91,15 +84,6 @@ func (f *Facts) lacksCopy() *Member {
 	return f.first(func(m *Member) bool { return !f.free(f.Server(m.Name)).Passes(int64(f.liveBytes())) })
 }
 
-// copyClaims returns the claims of a compaction that writes each copy again. The next encoding gives that space back.
-func (f *Facts) copyClaims() space.Claims {
-	claims, live := space.Claims{}, int64(f.liveBytes())
-	for i := range f.Members {
-		claims.Add(string(f.Members[i].Name), space.Claim{Takes: live, Frees: live})
-	}
-	return claims
-}
-
 // shardClaims returns the claims of the building of a code.
 func (f *Facts) shardClaims(code *state.Code) space.Claims {
 	claims := space.Claims{}
@@ -107,48 +91,4 @@ func (f *Facts) shardClaims(code *state.Code) space.Claims {
 		claims.Add(string(holder), space.Claim{Takes: f.nextShardBytes(code.Scheme)})
 	}
 	return claims
-}
-
-// plainClaims returns what the members free when they use shards.
-func (f *Facts) plainClaims() space.Claims {
-	claims := space.Claims{}
-	for i := range f.Members {
-		if m := &f.Members[i]; m.Code == 0 {
-			claims.Add(string(m.Name), space.Claim{Frees: int64(m.SizeBytes)})
-		}
-	}
-	return claims
-}
-
-// layoutOf returns how the shards of a scheme may be placed for a replication.
-func (c *Cluster) layoutOf(scheme state.Scheme, p blob.Placement) space.Layout {
-	l := space.Layout{Pieces: scheme.Shards(), Data: scheme.Data, PerMachine: scheme.Shards()}
-	if losses := c.Machines.Survived(p); losses > 0 {
-		l.PerMachine = scheme.Parity / losses
-	}
-	return l
-}
-
-// pool returns some figure of the servers that take data, these servers, and the number of their machines.
-func (c *Cluster) pool(free func(*Server) int64) (p space.Pool, servers []*Server, machines int) {
-	numbers := map[machine]int{}
-	for _, s := range c.Servers {
-		if s.Presence < Unknown || s.Draining {
-			continue
-		}
-		if _, known := numbers[s.machineOf()]; !known {
-			numbers[s.machineOf()] = len(numbers)
-		}
-		p.Add(numbers[s.machineOf()], free(s))
-		servers = append(servers, s)
-	}
-	return p, servers, len(numbers)
-}
-
-// gainBytes returns the data whose space the volume's next steps free: the garbage of a coded volume, or else all of it.
-func (f *Facts) gainBytes() uint64 {
-	if f.first(func(m *Member) bool { return m.Code == 0 }) == nil {
-		return f.sizeBytes() - f.liveBytes()
-	}
-	return f.sizeBytes()
 }

@@ -1,17 +1,19 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/state"
+	"weed/topology"
 )
 
 // Action is the kind of a step.
 type Action uint8
 
-// The steps for the log and its shards, and then the steps for the copies.
+// The steps for the log and its shards, then for the copies, and then for a set.
 const (
 	Write   Action = iota // replace the volume's record
 	Compact               // compact all copies, which makes them plain
@@ -30,15 +32,44 @@ const (
 	TellPlacement   // have a member write the placement into its superblock
 	SwitchPlacement // in the record
 	FinishChange    // in the record
+
+	RecordSet      // replace the record
+	RemoveSet      // remove the record after the orders
+	CloseColumn    // move a column to a later phase
+	RebuildColumn  // promise an epoch, and have a server compute the column
+	CompleteColumn // have a column compare its keys with the others
+	DiscardColumn  // delete a column that is not on record
+	TwinColumn     // promise an epoch, and have several servers copy a data column into twins
+	ReleaseTwins   // turn recorded twins into the copies of an ordinary volume
+	VerifyVolume   // have that volume read its fragments, and compare its keys with the set
 )
 
-// IsForCopies reports to which of a unit's two groups an action belongs. Each group takes one step at a time.
-func (a Action) IsForCopies() bool { return a >= Begin }
+// A Lane is the part of a unit that a step works on. So a long rebuild of a shard does not hold up a copy that returns.
+type Lane uint8
+
+// The lanes.
+const (
+	OfShards Lane = iota
+	OfCopies
+	OfColumns
+	Lanes
+)
+
+// Lane returns the lane of an action.
+func (a Action) Lane() Lane {
+	switch {
+	case a >= RecordSet:
+		return OfColumns
+	case a >= Begin:
+		return OfCopies
+	}
+	return OfShards
+}
 
 // IsCompaction reports whether a step compacts the copies.
 func IsCompaction(s Step) bool { return s.Action == Compact }
 
-// A Step is one thing that the leader can do for a volume.
+// A Step is one thing that the leader can do for a unit.
 type Step struct {
 	Action Action
 	Doing  string // for operators
@@ -50,9 +81,8 @@ type Step struct {
 	KeepBytes int64          // of garbage, that a compaction may leave
 	Server    state.ServerID // that gets the order, unless that is Fed
 	Order     wire.ErasureOrder
-	Begins    *Draft // what a plan is for
-	// Confirm says that the order deletes a shard because of what the members report. The leader asks for fresh reports first.
-	Confirm bool
+	Begins    *Draft           // what a plan is for
+	Witnesses []state.ServerID // on whose reports a deletion rests. They have to report again first
 
 	Need     *Need             // nil if it takes no capacity
 	Transfer *Transfer         // to begin
@@ -60,6 +90,20 @@ type Step struct {
 	Failure  error             // why the transfer is withdrawn or ends
 	blames   bool              // the server of the new copy is avoided for a while
 	starved  bool              // the copy that is withdrawn or deleted can't catch up on its full disk
+
+	// A step for a set writes its record, if it has one, and then sends its orders one by one.
+	Position int
+	Record   *state.Set
+	Orders   []ColumnOrder
+	Work     wire.WorkKind
+	Compared Comparison  // of CompleteColumn
+	twins    state.Twins // of TwinColumn
+	basis    *state.Set  // the record on which a deletion rests
+}
+
+// Deletes reports whether a step deletes a piece, or the record of a set.
+func (s *Step) Deletes() bool {
+	return s.Action == DeleteCopy || s.Action == DiscardColumn || s.Action == RemoveSet || s.Order.Step == wire.StepDelete
 }
 
 // Parts returns the orders of a step, each with its server.
@@ -83,9 +127,11 @@ type PartError struct {
 func (e *PartError) Error() string { return e.Err.Error() }
 func (e *PartError) Unwrap() error { return e.Err }
 
-// IsAmong reports whether a decision has the same order about the same shard.
+// IsAmong reports whether a decision has the same deletion.
 func (s *Step) IsAmong(steps []Step) bool {
-	return slices.ContainsFunc(steps, func(other Step) bool { return other.Attempt() == s.Attempt() && other.Order.Code == s.Order.Code })
+	return slices.ContainsFunc(steps, func(other Step) bool {
+		return other.Attempt() == s.Attempt() && other.Order.Code == s.Order.Code && other.basis == s.basis
+	})
 }
 
 // Attempt identifies a step, so that a step that keeps failing can wait while other steps go ahead.
@@ -93,13 +139,13 @@ type Attempt struct {
 	Action Action
 	Step   wire.ErasureStep
 	Server state.ServerID
-	Number int
+	Number int // of a shard, or the position of a column
 	Source bool
 }
 
 // Attempt returns what identifies the step.
 func (s *Step) Attempt() Attempt {
-	return Attempt{s.Action, s.Order.Step, s.Server, s.Order.Number, s.Order.Source != ""}
+	return Attempt{s.Action, s.Order.Step, s.Server, cmp.Or(s.Position, s.Order.Number), s.Order.Source != ""}
 }
 
 func names(servers []state.ServerID) []string {
@@ -108,4 +154,39 @@ func names(servers []state.ServerID) []string {
 		all[i] = string(name)
 	}
 	return all
+}
+
+// Excludes reports whether two steps of a unit must not run at the same time. Each lane of a volume takes one step at a time, and so does
+// each column. A change of a set's record may end a rebuild, so it does not wait for one.
+func (a Attempt) Excludes(other Attempt) bool {
+	if a.Action.Lane() != OfColumns {
+		return a.Action.Lane() == other.Action.Lane()
+	}
+	return a == other || a.Action == TwinColumn && other.Action == TwinColumn || min(a.Action, other.Action) >= RebuildColumn && a.Number == other.Number
+}
+
+// A ColumnOrder is a command for a volume server.
+type ColumnOrder struct {
+	Server state.ServerID
+	wire.ColumnCommand
+}
+
+// IsObsolete reports whether a record, which may be nil, has no use for an order that is running.
+func (o *ColumnOrder) IsObsolete(s *state.Set) bool {
+	if s == nil || !o.Builds() {
+		return s == nil && o.Step != wire.StepDiscard
+	}
+	c := s.Columns[o.ID-o.Column.First]
+	return c.Ordinary || c.Promised != o.Column.Epoch || o.Step == wire.StepRebuild && c.Target == "" && c.Epoch != o.Column.Epoch
+}
+
+// Builds reports whether an order writes a new log.
+func (o *ColumnOrder) Builds() bool {
+	return o.Step == wire.StepRebuild || o.Step == wire.StepTwin || o.Step == wire.StepClone
+}
+
+func orderFor(r *topology.Column, step wire.ColumnStep, phase wire.ColumnPhase) ColumnOrder {
+	o := ColumnOrder{state.ServerID(r.Server), wire.ColumnCommand{Step: step, ID: r.ID, Collection: r.Collection, Column: r.Column}}
+	o.Column.Phase = phase
+	return o
 }

@@ -57,12 +57,7 @@ func (t *tally) autoScheme(f *Facts) state.Scheme {
 	asked := f.Volume.Asked()
 	scheme, known := t.auto[asked]
 	if !known {
-		for _, s := range f.schemesFor(asked) {
-			if s.Shards() <= t.account.Servers() {
-				scheme = s
-				break
-			}
-		}
+		scheme = cmp.Or(f.rule().Possible(f.Flag, t.account.Servers())...)
 		t.auto[asked] = scheme
 	}
 	return scheme

@@ -1,6 +1,9 @@
 package plan
 
-import "weed/internal/wire"
+import (
+	"weed/internal/wire"
+	"weed/master/internal/place"
+)
 
 // entersEpoch reports whether all members were in sync when they last reported, and some have not reported the volume's new epoch yet.
 // Each change of the members or of the replication passes through that state.
@@ -19,8 +22,8 @@ func counted(counts []int, at int) []int {
 // survives returns how many machines, and how many servers, may be lost with all blobs of the volume still readable. Both are
 // negative if some blobs can't be read now.
 func (f *Facts) survives() (machines, disks int) {
-	var buffer [usualPieces]piece // status asks for each volume
-	copies, shards := f.groups(buffer[:])
+	var buffer [place.UsualPieces]piece // status asks for each volume
+	copies, shards := f.layers(buffer[:])
 	// One plain copy is enough. Otherwise the volume needs a member for its index and tail, and enough shards.
 	machines, disks = copies.margins(func(i int) bool { return copies.pieces[i].state == intact && f.Members[i].Code == 0 })
 	if shards.need > 0 {
@@ -38,23 +41,14 @@ func (f *Facts) survives() (machines, disks int) {
 }
 
 // margins returns how many machines, and how many servers, may be lost so that enough of the pieces that count are left.
-func (g *group) margins(counts func(i int) bool) (machines, disks int) {
-	servers := make([]*Server, 0, usualPieces)
-	for i := range g.pieces {
+func (l *layer) margins(counts func(i int) bool) (machines, disks int) {
+	servers := make([]*place.Server, 0, place.UsualPieces)
+	for i := range l.pieces {
 		if counts(i) {
-			servers = append(servers, g.pieces[i].on)
+			servers = append(servers, l.pieces[i].on)
 		}
 	}
-	left := len(servers)
-	if disks = left - g.need; disks < 0 {
-		return -1, -1
-	}
-	for _, n := range fullestFirst(make([]int, 0, usualPieces), servers) {
-		if left -= n; left >= g.need {
-			machines++
-		}
-	}
-	return machines, disks
+	return place.Margins(servers, l.need)
 }
 
 // countSurvival counts a volume by the losses that it survives.

@@ -10,6 +10,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/state"
 	"weed/topology"
 )
@@ -44,7 +45,7 @@ type Transfer struct {
 	wanted   blob.Placement // when it began
 	lacks    int            // copies that were missing already when a move began
 	Removes  bool           // To was a member from the start
-	leftRack place          // see Memory
+	leftRack place.Site     // see Memory
 
 	Began, Moved time.Time // Moved is the time of the last progress
 	Made         bool      // this transfer has created the copy
@@ -67,7 +68,7 @@ func (t *Transfer) Repairs() bool { return t.From == "" && t.Why != forChange }
 func (t *Transfer) yields() bool { return t.Why == forChange || t.Why == forSpread }
 
 // begin returns the step that begins a transfer to one of some servers.
-func (f *Facts) begin(t Transfer, places ...*Server) Step {
+func (f *Facts) begin(t Transfer, places ...*place.Server) Step {
 	need := &Need{units: CopyUnits, yields: t.yields(), source: f.Volume.Primary}
 	if o := f.OrphanOn(places[0].Name); o != nil {
 		if has, all := topology.ExtentOf(&o.Info), topology.ExtentOf(&f.Members[0].VolumeInfo); has.SameFile(all) && has.Length+littleBytes >= all.Length {
@@ -134,7 +135,7 @@ func (d *decision) stalled(t *Transfer) error {
 
 // bring creates an empty copy if necessary, and tells the primary to bring it up to date. Transient failures are retried until it stalls.
 func (d *decision) bring(t *Transfer) {
-	for _, s := range []*Server{d.Server(t.To), d.Server(d.Volume.Primary)} {
+	for _, s := range []*place.Server{d.Server(t.To), d.Server(d.Volume.Primary)} {
 		if !s.Up {
 			d.TransferWaits = s.Address + " does not respond"
 		}
@@ -175,7 +176,7 @@ func (d *decision) bring(t *Transfer) {
 // does not wait while its volume lacks a member, as when the new member has died after the old member left.
 func (d *decision) hasLostTarget(t *Transfer) bool {
 	to := d.Server(t.To)
-	return !to.Up && (to.Presence == Gone || t.From != "" && d.Volume.Copies()-len(d.Members) > t.lacks)
+	return !to.Up && (to.Presence == place.Gone || t.From != "" && d.Volume.Copies()-len(d.Members) > t.lacks)
 }
 
 // isNeedless reports whether the reason for a new member has passed, or whether another server is the better choice now.

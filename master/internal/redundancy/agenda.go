@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/plan"
 	"weed/master/state"
@@ -15,7 +16,7 @@ import (
 const (
 	// sweepVolumes is how many volumes the sweep passes in each heartbeat interval.
 	sweepVolumes = 4096
-	// thoroughPulses is how often the sweep examines all volumes, even if nothing seems to have changed.
+	// thoroughPulses is how often the sweep examines all units, even if nothing seems to have changed.
 	thoroughPulses = 60
 	// maxWaiting bounds the units that are examined at a time although they only wait. They take turns.
 	maxWaiting = 256
@@ -25,12 +26,12 @@ const (
 type agenda struct {
 	last    *plan.Cluster // of the last round
 	view    *state.View   // of the last round; nil before the first
-	stale   idSet         // units that are to be examined
+	stale   keys          // units that are to be examined
 	freed   bool          // a turn or some space has become free since the last round
 	hurried bool          // an operator has ended the repair delay since then
 
 	// The units by what they wait for, so that a round need not look at the others.
-	ready, underWay, unsure, blocked, cramped, encoding idSet
+	ready, underWay, unsure, blocked, cramped, encoding keys
 
 	cursor   blob.VolumeID // of the sweep
 	thorough int           // how many more volumes the sweep examines in any case
@@ -38,16 +39,17 @@ type agenda struct {
 }
 
 func newAgenda() agenda {
-	return agenda{last: &plan.Cluster{}, stale: idSet{}, ready: idSet{}, underWay: idSet{}, unsure: idSet{}, blocked: idSet{}, cramped: idSet{}, encoding: idSet{}}
+	return agenda{last: &plan.Cluster{}, stale: keys{}, ready: keys{}, underWay: keys{}, unsure: keys{}, blocked: keys{}, cramped: keys{}, encoding: keys{}}
 }
 
 // examinees returns the units to decide on now. It needs c.mu.
-func (c *Controller) examinees(servers *plan.Cluster, heard idSet, pulse bool) (ids []blob.VolumeID) {
+func (c *Controller) examinees(servers *plan.Cluster, heard keys, pulse bool) (ids []key) {
 	a, view := &c.agenda, c.term.Machine.View()
 	for before, after := range view.ChangesSince(cmp.Or(a.view, view)) {
-		heard.put(cmp.Or(after, before).ID, true)
+		heard.add(cmp.Or(after, before))
 	}
 	maps.Copy(a.stale, heard)
+	maps.Copy(a.stale, c.Sets.begun) // they wait for their volumes, and for the encoder
 	all := c.noteServers(servers, view)
 	if all || pulse || a.hurried {
 		c.recall(servers, all)
@@ -56,7 +58,7 @@ func (c *Controller) examinees(servers *plan.Cluster, heard idSet, pulse bool) (
 		c.sweep(servers, view)
 	}
 	for id := range heard {
-		cmp.Or(c.units[id], &unit{}).tried = nil
+		c.find(id).tried = nil
 	}
 	if !servers.AwaitsLists() {
 		maps.Copy(a.stale, a.unsure)
@@ -69,7 +71,7 @@ func (c *Controller) examinees(servers *plan.Cluster, heard idSet, pulse bool) (
 		a.stale.put(id, true)
 	}
 	for id := range a.underWay { // a flood of news must not hold these up
-		if _, stale := a.stale[id]; stale || pulse || a.freed && c.units[id].outlook.Wait != 0 {
+		if a.stale[id] || pulse || a.freed && c.units[id].outlook.Wait != 0 {
 			ids = append(ids, id)
 			delete(a.stale, id)
 		}
@@ -83,7 +85,7 @@ func (c *Controller) examinees(servers *plan.Cluster, heard idSet, pulse bool) (
 		ids = append(ids, id)
 		delete(a.stale, id)
 	}
-	slices.Sort(ids)
+	slices.SortFunc(ids, key.compare)
 	return ids
 }
 
@@ -101,15 +103,15 @@ func (c *Controller) recall(servers *plan.Cluster, all bool) {
 	}
 }
 
-// file puts a unit into the sets that it belongs to. unsure says that its decision has lacked a list of shards.
-func (a *agenda) file(u *unit, unsure bool) {
+// file puts a unit into the lists that it belongs to.
+func (a *agenda) file(u *unit) {
 	o := &u.outlook
-	a.ready.put(u.id, len(u.next) > 0)
-	a.underWay.put(u.id, u.memory.Transfer.IsOpen() || u.memory.Draft != nil || o.Expanded)
-	a.unsure.put(u.id, unsure)
-	a.blocked.put(u.id, o.Wait != 0)
-	a.cramped.put(u.id, o.Wait == plan.ForSpace)
-	a.encoding.put(u.id, o.Encodes && u.failure[ofShards] == "")
+	a.ready.put(u.key, len(u.next) > 0)
+	a.underWay.put(u.key, u.memory.Transfer.IsOpen() || u.memory.Draft != nil || o.Expanded || o.Stage >= plan.Begun)
+	a.unsure.put(u.key, o.Unsure)
+	a.blocked.put(u.key, o.Wait != 0)
+	a.cramped.put(u.key, o.Wait == plan.ForSpace)
+	a.encoding.put(u.key, o.Encodes && u.failure[plan.OfShards] == "")
 }
 
 // noteServers adds the units on the servers that have changed. It reports whether all units that wait need another look.
@@ -118,12 +120,12 @@ func (c *Controller) noteServers(servers *plan.Cluster, view *state.View) (all b
 	if a.view == nil || servers.Blind != a.last.Blind || servers.CatchingUp != a.last.CatchingUp {
 		view.Volumes()(func(v *state.Volume) bool { return isPlain(v) || a.stale.add(v) })
 		for _, id := range c.term.Tree.StrayIDs(1, math.MaxUint32) {
-			a.stale.put(id, true)
+			a.stale.put(volumeKey(id), true)
 		}
 		a.last = &plan.Cluster{}
 	}
 	if !servers.Resembles(a.last) {
-		a.thorough = view.VolumeCount()
+		c.reviewAll(view)
 	}
 	for _, s := range servers.Servers {
 		if s.Resembles(a.last.Server(s.Name)) {
@@ -134,17 +136,27 @@ func (c *Controller) noteServers(servers *plan.Cluster, view *state.View) (all b
 		}
 		view.ShardsOn(s.Name)(a.stale.add)
 		for _, listed := range c.inventory.on(s.Name) {
-			a.stale.put(blob.VolumeID(listed.ID), true)
+			a.stale.put(volumeKey(blob.VolumeID(listed.ID)), true)
 		}
 	}
 	return all || servers.Growing != a.last.Growing
+}
+
+// reviewAll has the next sweeps examine all volumes. A set stands for many volumes, so the sets need no sweep.
+func (c *Controller) reviewAll(view *state.View) {
+	a := &c.agenda
+	a.thorough = view.VolumeCount()
+	for set := range view.Sets() {
+		a.stale[setKey(set.First)] = true
+	}
+	c.term.Tree.WalkColumns(func(info *wire.VolumeInfo) { a.stale[setKey(blob.VolumeID(info.Column.First))] = true })
 }
 
 // sweep finds the volumes that have become full or quiet, and the volumes that a change of the cluster concerns.
 func (c *Controller) sweep(servers *plan.Cluster, view *state.View) {
 	a := &c.agenda
 	if a.pulses++; a.pulses%thoroughPulses == 0 {
-		a.thorough = view.VolumeCount()
+		c.reviewAll(view)
 	}
 	left, from := sweepVolumes, a.cursor
 	a.cursor = 0
@@ -153,7 +165,7 @@ func (c *Controller) sweep(servers *plan.Cluster, view *state.View) {
 			a.cursor = v.ID
 			break
 		}
-		if u := c.units[v.ID]; (u == nil || len(u.next) == 0) && (a.thorough > 0 || servers.MayBecomeDue(v)) {
+		if u := c.units[volumeKey(v.ID)]; (u == nil || len(u.next) == 0) && (a.thorough > 0 || servers.MayBecomeDue(v)) {
 			a.stale.add(v)
 		}
 		a.thorough = max(a.thorough-1, 0)

@@ -116,10 +116,7 @@ func (s *Sets) PlaceRestore(asked *wire.SetRestore) (none wire.RestoredSet, _ er
 	}
 	r := plan.PlaceRestore(f, asked)
 	_, r.Waits = s.Diagnose(identity.First)
-	s.c.mu.Lock()
-	defer s.c.mu.Unlock()
-	if u := s.units[identity.First]; u != nil { // a step that fails again and again is no progress
-		r.Busy = len(u.running) > 0 && u.stuck(wire.WorkRepair) == ""
-	}
+	u := s.c.peek(setKey(identity.First))
+	r.Busy = len(u.running) > 0 && u.stuck(wire.WorkRepair) == "" // a step that fails again and again is no progress
 	return r, nil
 }

@@ -7,6 +7,7 @@ import (
 	"weed/client"
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/internal/plan"
 	"weed/master/state"
 )
@@ -54,14 +55,14 @@ func (c *Controller) CopyMoves() []client.Move {
 type balancer struct {
 	c               *Controller
 	planned, marked []plan.ShardMove
-	servers         []*plan.Server // for which the plan was made
+	servers         []*place.Server // for which the plan was made
 	until           time.Time
 	waits           bool // for repairs and drains
 }
 
 // isOutdated reports whether the plan has to be made again.
 func (b *balancer) isOutdated(servers *plan.Cluster) bool {
-	return !servers.Now.Before(b.until) || !slices.EqualFunc(servers.Servers, b.servers, (*plan.Server).Resembles)
+	return !servers.Now.Before(b.until) || !slices.EqualFunc(servers.Servers, b.servers, (*place.Server).Resembles)
 }
 
 // review makes a plan when the moves of the last plan have ended.
@@ -87,39 +88,20 @@ func (b *balancer) review() {
 	}
 }
 
-// mark ends a round. A move that has become impossible loses its mark with the unit's next decision.
+// mark ends a round.
 func (b *balancer) mark(servers *plan.Cluster) {
 	view := b.c.term.Machine.View()
-	b.marked = slices.DeleteFunc(b.marked, func(m plan.ShardMove) bool {
-		if view.IsColumn(m.ID) {
-			return !b.c.Sets.isBusy(view.SetOf(m.ID).First)
-		}
-		u := b.c.units[m.ID]
-		return u == nil || u.memory.Move == nil && u.busy[ofShards] == 0
-	})
+	b.marked = slices.DeleteFunc(b.marked, func(m plan.ShardMove) bool { return !b.c.find(keyOf(view, m.ID)).isBusy() })
 	for len(b.planned) > 0 && !b.waits && !b.isOutdated(servers) && len(b.marked) < servers.MostExpanded() {
 		m := b.planned[0]
-		if !b.begin(view, m) {
+		if b.c.find(keyOf(view, m.ID)).isBusy() {
 			return
 		}
+		b.c.mark(keyOf(view, m.ID), m.Move)
 		if b.planned, b.marked = b.planned[1:], append(b.marked, m); len(b.planned) == 0 {
 			b.until = servers.Now.Add(2 * servers.Pulse) // the disks report their space first
 		}
 	}
-}
-
-// begin returns false if the volume or the set is busy with another move.
-func (b *balancer) begin(view *state.View, m plan.ShardMove) bool {
-	switch isColumn := view.IsColumn(m.ID); {
-	case isColumn && !b.c.Sets.isBusy(view.SetOf(m.ID).First):
-		b.c.Sets.mark(view.SetOf(m.ID).First, m.Move)
-	case !isColumn && b.c.unitOf(m.ID).memory.Move == nil:
-		b.c.unitOf(m.ID).memory.Move = &m.Move
-		b.c.touch(m.ID)
-	default:
-		return false
-	}
-	return true
 }
 
 func (b *balancer) leftBytes() (sum uint64) {

@@ -1,7 +1,7 @@
 package redundancy
 
 import (
-	"math"
+	"cmp"
 	"slices"
 	"sync"
 	"time"
@@ -33,14 +33,14 @@ type Controller struct {
 
 	mu      sync.Mutex
 	agenda  agenda
-	units   map[blob.VolumeID]*unit // that are not at rest
+	units   map[key]*unit // that are not at rest
 	load    plan.Load
-	running [2]int                          // steps, by lane
+	running [plan.Lanes]int                 // steps without a plan.Need
 	failed  map[blob.VolumeID]plan.Transfer // the last failed transfer of each volume, until it is reported
 	hurry   time.Time                       // what has been missing since before then does not wait for the repair delay
 
-	turns    idSet                        // volumes that are being compacted, or have a draft
-	expanded idSet                        // volumes that have had shards, and have plain copies again
+	turns    keys                         // volumes that are being compacted, or have a draft
+	expanded keys                         // volumes that have had shards, and have plain copies again
 	logged   map[string]time.Time         // reasons, and when they were last met
 	joined   map[state.ServerID]time.Time // when servers that name a machine were first seen
 	// crampedSince is zero unless volumes wait for space, and no encoding runs.
@@ -50,9 +50,9 @@ type Controller struct {
 
 // New returns the controller of a term. disksMissing reports whether a machine has a disk on which no volume server can run.
 func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissing func() bool) *Controller {
-	c := &Controller{term: t, recovery: rc, groups: g, disksMissing: disksMissing, units: map[blob.VolumeID]*unit{},
-		failed: map[blob.VolumeID]plan.Transfer{}, turns: idSet{}, expanded: idSet{}, logged: map[string]time.Time{}, joined: map[state.ServerID]time.Time{},
-		news: news{due: make(chan struct{}, 1), ids: idSet{}}, agenda: newAgenda(),
+	c := &Controller{term: t, recovery: rc, groups: g, disksMissing: disksMissing, units: map[key]*unit{},
+		failed: map[blob.VolumeID]plan.Transfer{}, turns: keys{}, expanded: keys{}, logged: map[string]time.Time{}, joined: map[state.ServerID]time.Time{},
+		news: news{due: make(chan struct{}, 1), ids: keys{}}, agenda: newAgenda(),
 		handovers: handovers{ordered: map[blob.VolumeID]handover{}}}
 	for s := range t.Machine.View().Servers() {
 		if s.Machine != "" {
@@ -62,8 +62,7 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 	c.Freeing.touch = c.touch
 	c.Freeing.now, c.Drains.c, c.balancer.c = t.Now, c, c
 	c.Drains.share = t.LastDrain.Lead()
-	c.Sets = Sets{c: c, news: news{due: c.news.due, ids: idSet{}}, units: map[blob.VolumeID]*setUnit{}, creating: idSet{}, begun: idSet{}, twinned: idSet{},
-		last: &plan.Cluster{}}
+	c.Sets = Sets{c: c, opening: keys{}, begun: keys{}, twinned: keys{}}
 	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}
 	c.Openings.creations.Jobs, c.Openings.refreshes.Jobs, c.Openings.probes.Jobs = &t.Jobs, &t.Jobs, &t.Jobs
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })
@@ -85,7 +84,7 @@ const maxDecisions = 512
 func (c *Controller) round(pulse bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	heard, heardSets := c.news.take(), c.Sets.news.take() // before the survey, which so shows all that these news rest on
+	heard := c.news.take() // before the survey, which so shows all that these news rest on
 	servers := c.survey()
 	servers.Load = &c.load
 	for _, id := range c.examinees(servers, heard, pulse) {
@@ -97,16 +96,14 @@ func (c *Controller) round(pulse bool) {
 			ready = append(ready, u)
 		}
 	}
-	slices.SortFunc(ready, func(a, b *unit) int { return slices.Compare(a.urgency[:], b.urgency[:]) })
-	left, sets := maxDecisions, c.Sets.review(servers, heardSets, pulse)
+	slices.SortFunc(ready, func(a, b *unit) int { return cmp.Or(a.outlook.Urgency.Compare(b.outlook.Urgency), a.compare(b.key)) })
+	left := maxDecisions
 	for _, u := range ready {
-		sets = c.Sets.advance(servers, sets, u.urgency[0])
 		if left > 0 && c.mayAdvance(servers, u) { // the steps before may have taken the capacity, or the last turn
-			c.advance(servers, u.id)
+			c.advance(servers, u.key)
 			left--
 		}
 	}
-	c.Sets.advance(servers, sets, math.MaxInt64)
 	c.noteSpace(servers)
 	c.balancer.mark(servers)
 	if left == 0 || len(c.agenda.stale) > 0 {

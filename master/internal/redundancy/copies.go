@@ -24,9 +24,9 @@ var notCopied = outage.Kind{Began: "a copy of a volume could not be created or r
 // noteCopies takes in the result of a step for the copies. A transfer has its capacity, space and slot from its beginning to its end.
 // It needs c.mu.
 func (c *Controller) noteCopies(f *plan.Facts, s *plan.Step, err error) {
-	t, u := c.term, c.unitOf(f.ID)
-	if u.deleting, u.failure[ofCopies] = false, ""; err != nil && !errors.Is(err, errSkipped) {
-		if u.failure[ofCopies] = err.Error(); s.Action != plan.Command { // a step that hangs for longer than an interval must not starve the others
+	t, u := c.term, c.unitOf(volumeKey(f.ID))
+	if u.failure[plan.OfCopies] = ""; err != nil && !errors.Is(err, errSkipped) {
+		if u.failure[plan.OfCopies] = err.Error(); s.Action != plan.Command { // a step that hangs for longer than an interval must not starve the others
 			u.tried = append(u.tried, s.Attempt())
 		}
 	}
@@ -64,7 +64,7 @@ func (c *Controller) noteCopies(f *plan.Facts, s *plan.Step, err error) {
 func (c *Controller) update(id blob.VolumeID, change func(*unit)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	change(c.unitOf(id))
+	change(c.unitOf(volumeKey(id)))
 }
 
 func (c *Controller) takeForCopies(f *plan.Facts, s *plan.Step) error {
@@ -157,18 +157,7 @@ func (c *Controller) noteProgress(f *plan.Facts, t *plan.Transfer, bytes, of int
 	}
 }
 
-// deleteCopy is the only place that deletes a copy of a volume in use. It keeps the server out of the group, has the primary compare
-// the copy, and asks the planner again.
 func (c *Controller) deleteCopy(f *plan.Facts, s *plan.Step) error {
-	defer c.groups.Veto(f.ID, s.Server)()
-	if s.Server != f.Memory.Transfer.To { // an unfinished copy has nothing of its own
-		if err := c.compare(f, f.OrphanOn(s.Server)); err != nil {
-			return err
-		}
-	}
-	if err := c.confirm(f, s); err != nil {
-		return err
-	}
 	if err := c.term.DeleteCopy(string(s.Server), f.ID, f.Volume.Collection); err != nil {
 		return fmt.Errorf("%s does not delete its copy: %s", c.term.AddressOf(s.Server), reasonOf(err))
 	}

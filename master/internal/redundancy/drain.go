@@ -135,8 +135,8 @@ func (d *Drains) follow() {
 }
 
 // held returns the volumes with a member or a recorded shard on some servers.
-func held(view *state.View, names []state.ServerID) idSet {
-	ids := idSet{}
+func held(view *state.View, names []state.ServerID) keys {
+	ids := keys{}
 	for _, name := range names {
 		view.VolumesOn(name)(ids.add)
 		view.ShardsOn(name)(ids.add)
@@ -155,13 +155,13 @@ func (d *Drains) check(names []state.ServerID, begun bool) (failed map[state.Ser
 		servers.Server(name).Draining, servers.Server(name).Paused = true, false
 	}
 	c.eachUnit(func(u *unit) {
-		if u.backlog(wire.WorkRepair).Kind != "" {
-			ids.put(u.id, true)
+		if u.outlook.Left(wire.WorkRepair).Kind != "" {
+			ids.put(volumeKey(u.id), true)
 		}
 	})
 	var units []*plan.Facts
-	for _, id := range slices.Sorted(maps.Keys(ids)) {
-		if f, served := c.forRehearsal(servers, id); served {
+	for _, k := range slices.SortedFunc(maps.Keys(ids), key.compare) {
+		if f, served := c.forRehearsal(servers, k.id); served {
 			units = append(units, f)
 		}
 	}
@@ -218,7 +218,7 @@ func (d *Drains) Report(names []state.ServerID) DrainReport {
 		r.Draining = r.Draining && t.Tree.Draining(string(name))
 		for _, s := range c.inventory.on(name) { // a member may still read from the old place
 			if v, ok := view.Volume(blob.VolumeID(s.ID)); ok && v.Coding().Code.ID == s.Code && t.Tree.Serves(string(name)) {
-				left.put(v.ID, true)
+				left.add(v)
 			}
 		}
 	}
@@ -226,24 +226,34 @@ func (d *Drains) Report(names []state.ServerID) DrainReport {
 		switch _, lacks := t.Records.LackingSince(blob.VolumeID(o.Info.ID)); {
 		case !slices.Contains(names, state.ServerID(o.At.Name)):
 		case lacks: // the volume may need this copy until it is repaired
-			left.put(blob.VolumeID(o.Info.ID), true)
+			left[volumeKey(blob.VolumeID(o.Info.ID))] = true
 		default:
 			r.Strays++
 		}
 	}
+	r.Dissolving = c.Sets.addHeld(names, left)
+	var queued []Progress
 	c.eachUnit(func(u *unit) {
-		switch _, here := left[u.id]; {
-		case slices.Contains(names, u.memory.Transfer.From), here && u.memory.Transfer.IsOpen():
+		why := cmp.Or(d.pauseOf(names), u.stuck(wire.WorkDrain, wire.WorkRepair), u.failure[plan.OfShards], u.outlook.Waits)
+		if u.isSet && u.outlook.Stage == plan.Stays { // a set that dissolves needs no place for its lost columns
+			why = cmp.Or(why, u.outlook.Trouble.Reason)
+		} else if u.isSet {
+			why = cmp.Or(why, u.stuck(wire.WorkEncoding))
+		}
+		switch {
+		case slices.Contains(names, u.memory.Transfer.From), left[u.key] && u.memory.Transfer.IsOpen():
 			r.Moving = append(r.Moving, c.progressOf(u))
-		case here && u.doing != "":
-			r.Moving = append(r.Moving, Progress{VolumeID: u.id, From: r.Server, Doing: u.doing, Bytes: u.bytes})
-		case here:
-			if why := cmp.Or(d.pauseOf(names), u.backlog(wire.WorkDrain).Stuck, u.backlog(wire.WorkRepair).Stuck, u.failure[ofShards], u.outlook.Waits); why != "" {
-				r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(u.id), Reason: why})
-			}
+		case !left[u.key]:
+		case u.doing() != "":
+			r.Moving = append(r.Moving, Progress{VolumeID: u.id, From: r.Server, Doing: u.doing(), Bytes: u.bytes})
+		case why == "" && u.outlook.Stage != plan.Stays && len(c.turns) > 0: // an encoding may take hours
+			queued = []Progress{{VolumeID: u.id, From: r.Server, Doing: waitsForEncoder}}
+		case why != "" || u.outlook.Stage != plan.Stays:
+			why = cmp.Or(why, "its stripes dissolve, and wait until other volumes are encoded or repaired: erasure.status shows those")
+			r.Stuck = append(r.Stuck, client.StuckVolume{VolumeID: uint32(u.id), Reason: why})
 		}
 	})
-	c.Sets.reportDrain(names, &r, left)
+	r.Moving = append(r.Moving, queued...)
 	slices.SortFunc(r.Stuck, func(a, b client.StuckVolume) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
 	r.Left, r.Stuck = len(left), r.Stuck[:min(len(r.Stuck), maxStuck)]
 	return r

@@ -9,6 +9,7 @@ import (
 	"weed/internal/cluster/space"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/internal/plan"
 	"weed/master/state"
 	"weed/topology"
@@ -27,29 +28,30 @@ func (c *Controller) overdue() time.Time {
 func (c *Controller) survey() *plan.Cluster {
 	t, view := c.term, c.term.Machine.View()
 	now := &plan.Cluster{Now: t.Now(), TermBegan: t.Started, Overdue: c.overdue(), Pulse: t.Cfg.Pulse, Losses: t.Losses(), Default: t.DefaultPlacement(),
-		Policies: view.Policies(), After: t.Cfg.ErasureAfter, SizeLimitBytes: t.Cfg.VolumeSizeLimitBytes, GarbageThreshold: t.Cfg.GarbageThreshold,
-		Vacuums: c.Freeing.Vacuums(), Machines: t.Tree.Machines(), Warming: t.Warming(), CatchingUp: t.CatchingUp(), NoStripes: t.Cfg.NoStripes}
+		Policies: view.Policies(), After: t.Cfg.ErasureAfter, GarbageThreshold: t.Cfg.GarbageThreshold,
+		Vacuums: c.Freeing.Vacuums(), Warming: t.Warming(), CatchingUp: t.CatchingUp(), NoStripes: t.Cfg.NoStripes}
+	now.Machines, now.SizeLimitBytes = t.Tree.Machines(), t.Cfg.VolumeSizeLimitBytes
 	now.Flag, now.Wide = t.ErasurePolicy()
 	now.Blind = now.Warming || now.CatchingUp || c.recovery.Waits()
 	// A server that is down keeps its last description. The masters soon remove the record of a server that holds nothing, but that
 	// server still counts for the choice of a scheme.
-	all := map[state.ServerID]*plan.Server{}
+	all := map[state.ServerID]*place.Server{}
 	for s := range view.Servers() {
 		if node.HasReported(s) || node.IsGivenUp(s) && view.ColumnCountOn(s.ID) > 0 {
-			all[s.ID] = &plan.Server{Name: s.ID, DataCenter: s.DataCenter, Rack: s.Rack, Machine: s.Machine, Codes: true, FreeSlots: 1, Free: t.FreeOf(nil)}
+			all[s.ID] = &place.Server{Name: s.ID, DataCenter: s.DataCenter, Rack: s.Rack, Machine: s.Machine, Codes: true, FreeSlots: 1, Free: t.FreeOf(nil)}
 		}
 	}
 	for _, s := range c.agenda.last.Servers {
-		if s.Presence != plan.Gone {
+		if s.Presence != place.Gone {
 			all[s.Name] = new(*s)
 		}
 	}
 	for name, s := range all {
-		s.Presence, s.Address, s.Up, s.Draining, s.Paused = plan.Away, t.LastAddressOf(name), t.Tree.Serves(string(name)), false, false
+		s.Presence, s.Address, s.Up, s.Draining, s.Paused = place.Away, t.LastAddressOf(name), t.Tree.Serves(string(name)), false, false
 		s.Replaced = t.AddressOf(name) == state.Nowhere
 		s.Loss = t.LossOf(name)
 		if absence, ok := t.Tree.AbsenceOf(string(name)); s.Loss != node.NotLost || ok && !absence.Since.After(now.Overdue) {
-			s.Presence = plan.Gone
+			s.Presence = place.Gone
 		}
 	}
 	taken := map[string]bool{} // addresses
@@ -57,13 +59,13 @@ func (c *Controller) survey() *plan.Cluster {
 		if !s.Heard {
 			return
 		}
-		at := &plan.Server{Name: state.ServerID(s.Name), Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, Presence: plan.Ready, Up: true,
+		at := &place.Server{Name: state.ServerID(s.Name), Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, Presence: place.Ready, Up: true,
 			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, Slots: s.Max, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks}
 		taken[s.URL] = true
 		all[at.Name], at.Outdated = at, c.inventory.isOutdated(at.Name)
 		now.Depleted = now.Depleted || len(topology.BrokenDisks(s.Disks)) > 0
 		if s.Codes && !c.inventory.knows(at.Name) {
-			at.Presence = plan.Unknown
+			at.Presence = place.Unknown
 		}
 		if _, known := c.joined[at.Name]; !known && s.Machine != "" {
 			c.joined[at.Name] = now.Now
@@ -72,7 +74,7 @@ func (c *Controller) survey() *plan.Cluster {
 	for name, s := range all {
 		// The record of a replaced server may be gone before any round has seen its loss. Its successor counts in its place.
 		record, recorded := view.Server(name)
-		if s.Presence < plan.Unknown && (recorded && node.IsRetired(view, record) || !recorded && taken[c.agenda.last.Server(name).Address]) {
+		if s.Presence < place.Unknown && (recorded && node.IsRetired(view, record) || !recorded && taken[c.agenda.last.Server(name).Address]) {
 			delete(all, name)
 		}
 	}
@@ -98,14 +100,14 @@ func (c *Controller) gather(servers *plan.Cluster, id blob.VolumeID) *plan.Facts
 	f.Turn, f.MayExpand = len(c.turns) < servers.Turns, len(c.expanded) < servers.MostExpanded()
 	f.Alone, f.Others = len(c.expanded) == 0, t.Ledger.Beside(id)
 	f.Impatient = !c.crampedSince.IsZero() && servers.Now.Sub(c.crampedSince) >= patiencePulses*t.Cfg.Pulse
-	if u := c.units[id]; u != nil {
+	if u := c.units[volumeKey(id)]; u != nil {
 		f.Memory = u.memory
 	}
 	// The topology tells members from orphans by the record. So both must be read with the same record, or a copy could be missed.
 	f.Volume, _ = t.Machine.Volume(id)
 	t.Records.Sync(id)
 	c.gatherPieces(f)
-	f.Orphans = slices.DeleteFunc(t.Tree.Strays(id), func(o topology.Stray) bool { return f.Server(state.ServerID(o.At.Name)).Presence < plan.Unknown })
+	f.Orphans = slices.DeleteFunc(t.Tree.Strays(id), func(o topology.Stray) bool { return f.Server(state.ServerID(o.At.Name)).Presence < place.Unknown })
 	f.Formers = t.Tree.ColumnHolders(id)
 	f.LackingSince, _ = t.Records.LackingSince(id)
 	if v, known := t.Machine.Volume(id); v != f.Volume {
@@ -133,7 +135,7 @@ func (c *Controller) gatherPieces(f *plan.Facts) {
 	}
 	f.Shards = slices.Grow(f.Shards, len(f.Volume.Coding().Code.Holders))
 	for _, s := range c.inventory.of(f.ID) {
-		if at := f.Server(s.On); at.Presence >= plan.Unknown && at.Codes {
+		if at := f.Server(s.On); at.Presence >= place.Unknown && at.Codes {
 			f.Shards = append(f.Shards, s)
 		}
 	}

@@ -15,16 +15,13 @@ import (
 func (c *Controller) Leftovers() (all []wire.Leftover) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, u := range c.Sets.units {
-		all = append(all, u.outlook.Leftovers...)
-	}
-	for id, u := range c.units {
-		if len(u.memory.Notes) == 0 {
+	for _, u := range c.units {
+		if all = append(all, u.outlook.Leftovers...); len(u.memory.Notes) == 0 {
 			continue
 		}
-		for _, o := range c.term.Tree.Strays(id) {
+		for _, o := range c.term.Tree.Strays(u.id) {
 			if name := state.ServerID(o.At.Name); u.memory.Notes[name].IsLeftover() {
-				all = append(all, wire.Leftover{Volume: uint32(id), Server: c.term.AddressOf(name), Bytes: o.Info.SizeBytes})
+				all = append(all, wire.Leftover{Volume: uint32(u.id), Server: c.term.AddressOf(name), Bytes: o.Info.SizeBytes})
 			}
 		}
 	}
@@ -42,7 +39,7 @@ func (c *Controller) GiveUpLeftover(l wire.Leftover) error {
 		return fmt.Errorf("this leftover of volume %d %w", id, node.ErrNotFound)
 	}
 	c.term.Log.Warn("an operator has given up leftover data", "volume", l.Volume, "set", l.Set, "server", l.Server)
-	c.Sets.news.add(id)
+	c.news.add(setKey, id)
 	c.touch(id)
 	return nil
 }
@@ -50,11 +47,11 @@ func (c *Controller) GiveUpLeftover(l wire.Leftover) error {
 func (c *Controller) markGivenUp(id blob.VolumeID, l wire.Leftover) (found bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if u := c.Sets.units[id]; u != nil && slices.ContainsFunc(u.outlook.Leftovers, func(other wire.Leftover) bool { return other.Set == l.Set }) {
+	if u := c.find(setKey(id)); slices.ContainsFunc(u.outlook.Leftovers, func(other wire.Leftover) bool { return other.Set == l.Set }) {
 		u.memory.GivenUp = append(u.memory.GivenUp, l.Set)
 		return true
 	}
-	u := cmp.Or(c.units[id], &unit{})
+	u := c.find(volumeKey(id))
 	for name, n := range u.memory.Notes {
 		if n.IsLeftover() && c.term.AddressOf(name) == l.Server {
 			n.GivenUp = true

@@ -30,7 +30,7 @@ func (c *Controller) progressOf(u *unit) Progress {
 
 // TransferOf returns the progress of a volume's transfer, or nil.
 func (c *Controller) TransferOf(id blob.VolumeID) *Progress {
-	if u := c.peek(id); u.memory.Transfer.IsOpen() {
+	if u := c.peek(volumeKey(id)); u.memory.Transfer.IsOpen() {
 		return new(c.progressOf(&u))
 	}
 	return nil
@@ -38,7 +38,7 @@ func (c *Controller) TransferOf(id blob.VolumeID) *Progress {
 
 // Target returns the server that is becoming a member of a volume, "" if none is. fresh says that its copy was created for this.
 func (c *Controller) Target(id blob.VolumeID) (to state.ServerID, fresh bool) {
-	t := c.peek(id).memory.Transfer
+	t := c.peek(volumeKey(id)).memory.Transfer
 	return t.To, t.Made
 }
 
@@ -52,7 +52,7 @@ func (c *Controller) request(id blob.VolumeID, judge func(*plan.Facts) (*plan.St
 	}
 	s, err := judge(f)
 	// The step in progress may be the deletion of that very copy. The caller repeats its request.
-	if u := c.unitOf(id); err == nil && s != nil && !u.memory.Transfer.IsOpen() && !u.deleting {
+	if u := c.unitOf(volumeKey(id)); err == nil && s != nil && !u.memory.Transfer.IsOpen() && !u.runs(plan.DeleteCopy) {
 		f.Load = &c.load
 		c.noteCopies(f, s, nil)
 	}
@@ -84,7 +84,7 @@ type CopyError struct{ error }
 // server. A *CopyError is returned once, and the next call begins again.
 func (c *Controller) Follow(id blob.VolumeID, from, to state.ServerID, begin func() (done bool, err error)) (p Progress, err error) {
 	asked := func(t plan.Transfer) bool { return t.IsOpen() && t.From == from && (to == "" || t.To == to) }
-	u := c.peek(id)
+	u := c.peek(volumeKey(id))
 	c.mu.Lock()
 	failed := c.failed[id]
 	if asked(failed) {
@@ -113,16 +113,22 @@ func (c *Controller) MoveShard(id blob.VolumeID, number int, to state.ServerID) 
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	defer c.touch(id)
-	f, u, move := c.gather(c.survey(), id), c.unitOf(id), plan.Move{Number: number, To: to}
+	f, u, move := c.gather(c.survey(), id), c.unitOf(volumeKey(id)), plan.Move{Number: number, To: to}
 	p = Progress{VolumeID: id, To: f.Server(to).Address, Doing: "deleting the shard at its old place"}
 	if p.Of, p.Done, err = f.MoveShard(move); p.Of == 0 {
 		return p, err
 	}
-	if failure := u.failure[ofShards]; u.memory.Move == nil && failure != "" && u.memory.Avoids(to) {
-		u.failure[ofShards] = ""
+	if failure := u.failure[plan.OfShards]; u.memory.Move == nil && failure != "" && u.memory.Avoids(to) {
+		u.failure[plan.OfShards] = ""
 		return p, fmt.Errorf("%w: volume %d: %s", node.ErrRefused, id, failure)
 	}
 	u.memory.Move = &move
-	p.From, p.Doing, p.Bytes = f.Server(f.Volume.Erasure.Code.Holders[number]).Address, cmp.Or(u.doing, u.outlook.Waits, "the move begins"), u.bytes
+	p.From, p.Doing, p.Bytes = f.Server(f.Volume.Erasure.Code.Holders[number]).Address, cmp.Or(u.doing(), u.outlook.Waits, "the move begins"), u.bytes
 	return p, nil
+}
+
+// mark marks a shard or a column as leaving. A move that has become impossible loses its mark with the next decision. It needs c.mu.
+func (c *Controller) mark(k key, m plan.Move) {
+	c.unitOf(k).memory.Move, c.agenda.stale[k] = &m, true
+	c.touch()
 }

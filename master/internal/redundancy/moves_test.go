@@ -44,14 +44,14 @@ func TestUnreportedCopyOutlastsTheMove(t *testing.T) {
 	if p, err := follow(); err != nil || !strings.Contains(p.Doing, waits) {
 		t.Fatalf("%+v, %v", p, err)
 	}
-	if open := c.peek(1).memory.Transfer; open.Made || open.Tried {
+	if open := c.peek(volumeKey(1)).memory.Transfer; open.Made || open.Tried {
 		t.Fatalf("%+v", open)
 	}
 	f.Pass(plan.StallTimeout + f.Cfg.Pulse)
 	if c.TransferOf(1) != nil {
 		t.Fatal("the move was not given up")
 	}
-	if len(c.peek(1).memory.Notes) > 0 {
+	if len(c.peek(volumeKey(1)).memory.Notes) > 0 {
 		t.Error("the server is avoided")
 	}
 	var failed *CopyError

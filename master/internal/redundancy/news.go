@@ -10,49 +10,64 @@ import (
 	"weed/master/state"
 )
 
-type idSet map[blob.VolumeID]struct{}
+// keys has no false values.
+type keys map[key]bool
 
-// put adds an id to a set, or removes it.
-func (s idSet) put(id blob.VolumeID, in bool) {
+// put adds a key, or removes it.
+func (s keys) put(k key, in bool) {
 	if in {
-		s[id] = struct{}{}
+		s[k] = true
 	} else {
-		delete(s, id)
+		delete(s, k)
 	}
 }
 
 // add can be passed to a sequence of volumes.
-func (s idSet) add(v *state.Volume) bool {
-	s.put(v.ID, true)
+func (s keys) add(v *state.Volume) bool {
+	s[volumeKey(v.ID)] = true
 	return true
+}
+
+// beside counts the other keys.
+func (s keys) beside(k key) int {
+	if s[k] {
+		return len(s) - 1
+	}
+	return len(s)
 }
 
 // news are the units of which the leader has heard since the last round. Heartbeats must not wait for a round, so they have their own lock.
 type news struct {
 	due     chan struct{} // a send asks for a round at once
-	watched sync.Map      // the ids of Controller.units
+	watched sync.Map      // the keys of Controller.units
 
 	mu  sync.Mutex
-	ids idSet
+	ids keys
 }
 
-func (n *news) take() (ids idSet) {
+func (n *news) take() (ids keys) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	ids, n.ids = n.ids, idSet{}
+	ids, n.ids = n.ids, keys{}
 	return ids
 }
 
-// touch asks for a round that examines some units.
-func (c *Controller) touch(ids ...blob.VolumeID) { c.news.add(ids...) }
+// touch asks for a round that examines some volumes.
+func (c *Controller) touch(ids ...blob.VolumeID) { c.news.add(volumeKey, ids...) }
 
-func (n *news) add(ids ...blob.VolumeID) {
+func (n *news) add(as func(blob.VolumeID) key, ids ...blob.VolumeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, id := range ids {
-		n.ids.put(id, true)
+		n.ids[as(id)] = true
 	}
 	async.Kick(n.due)
+}
+
+func (c *Controller) touchSetOf(id uint32) {
+	if set := c.term.Machine.View().SetOf(blob.VolumeID(id)); set != nil {
+		c.news.add(setKey, set.First)
+	}
 }
 
 // NoteRecords follows each change of the records.
@@ -71,7 +86,6 @@ func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	if !hb.Leaving && hb.Shards != 0 {
 		c.inventory.hear(state.ServerID(hb.URL), hb.Shards)
 	}
-	c.Sets.noteHeartbeat(hb)
 	policy, _ := c.term.ErasurePolicy()
 	// On a disk that is nearly full, an encoding can't wait for the sweep.
 	tight := c.term.FreeOf(hb.Disks).Tight()
@@ -82,14 +96,24 @@ func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	var ids []blob.VolumeID
 	for _, id := range hb.Gone {
 		ids = append(ids, blob.VolumeID(id))
+		c.touchSetOf(id)
+	}
+	if hb.Full { // it may lack columns
+		for set := range c.term.Machine.View().SetsOn(state.ServerID(hb.URL)) {
+			c.news.add(setKey, set.First)
+		}
 	}
 	for i := range hb.Volumes {
 		info := &hb.Volumes[i]
+		if info.Column.Set != 0 {
+			c.news.add(setKey, blob.VolumeID(info.Column.First))
+		}
 		v, ok := c.term.Machine.Volume(blob.VolumeID(info.ID))
 		if !ok {
+			c.touchSetOf(info.ID) // a twin may have been released
 			continue
 		}
-		if _, watched := c.news.watched.Load(v.ID); watched || !isPlain(v) || info.Code != 0 || hurries || !slices.Contains(v.Members, state.ServerID(hb.URL)) {
+		if _, watched := c.news.watched.Load(volumeKey(v.ID)); watched || !isPlain(v) || info.Code != 0 || hurries || !slices.Contains(v.Members, state.ServerID(hb.URL)) {
 			ids = append(ids, v.ID)
 		}
 		if hurries && info.ReadOnly && info.Code == 0 {

@@ -270,6 +270,11 @@ func (o *Openings) create(set *state.Set) error {
 func (o *Openings) claim(first blob.VolumeID, on bool) {
 	o.sets.c.mu.Lock()
 	defer o.sets.c.mu.Unlock()
-	o.sets.creating.put(first, on)
-	o.sets.news.add(first)
+	o.sets.opening.put(setKey(first), on)
+	o.sets.c.news.add(setKey, first)
+}
+
+// AwaitUpgrade reports whether only the format of a metadata store keeps its large objects from being stripes.
+func (o *Openings) AwaitUpgrade(stores []wire.StoreStatus) bool {
+	return slices.ContainsFunc(stores, func(s wire.StoreStatus) bool { return s.BeforeStripes }) && plan.WantsStripes(o.sets.c.look())
 }

@@ -84,12 +84,12 @@ func (u *unit) with(verdict wire.OrphanVerdict) (servers []state.ServerID) {
 
 // FindingOn returns what the orphan replica on a server holds. It is zero if that is not known.
 func (c *Controller) FindingOn(id blob.VolumeID, server state.ServerID) plan.Finding {
-	return c.peek(id).memory.Notes[server].Finding
+	return c.peek(volumeKey(id)).memory.Notes[server].Finding
 }
 
 // Ahead returns the servers with orphan replicas that have records which a volume lacks.
 func (c *Controller) Ahead(id blob.VolumeID) []state.ServerID {
-	u := c.peek(id)
+	u := c.peek(volumeKey(id))
 	return u.with(wire.OrphanAhead)
 }
 

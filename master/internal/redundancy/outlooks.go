@@ -21,10 +21,10 @@ import (
 const maxStuck = 20
 
 // peek returns a copy of a unit, which is zero for a unit at rest. The caller must not use its rests.
-func (c *Controller) peek(id blob.VolumeID) (u unit) {
+func (c *Controller) peek(k key) unit {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return *cmp.Or(c.units[id], &u)
+	return *c.find(k)
 }
 
 // eachUnit visits the units that are not at rest, with c.mu held.
@@ -36,22 +36,12 @@ func (c *Controller) eachUnit(visit func(*unit)) {
 	}
 }
 
-// backlog returns what both groups have left of a kind of work. It is zero if that is nothing.
-func (u *unit) backlog(kind wire.WorkKind) (sum plan.Backlog) {
-	for _, b := range u.outlook.Backlog {
-		if b.Kind == kind {
-			sum = plan.Backlog{Kind: kind, Bytes: sum.Bytes + b.Bytes, Stuck: cmp.Or(b.Stuck, sum.Stuck)}
-		}
-	}
-	return sum
-}
-
 // Summary sums up the outlooks of all units.
 type Summary struct {
 	Work      map[wire.WorkKind]wire.Work // without rates. A drain has no bytes here, because the servers report them
 	Transfers []Progress                  // by volume
 	Degraded  []blob.VolumeID             // volumes that lack shards, or records which an orphan replica has, and sets that lack columns
-	Unchecked bool                        // see plan.SetOutlook
+	Unchecked bool                        // see plan.Outlook
 
 	MissingShards int // or damaged; columns count too
 	Unreadable    int // volumes that have too few shards for some of their blobs
@@ -73,22 +63,15 @@ func (c *Controller) Summary() Summary {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	add := func(id blob.VolumeID, backlog []plan.Backlog) {
-		for _, b := range backlog {
+	for _, u := range c.units {
+		for _, b := range u.outlook.Backlog {
 			sum := &sums[slices.Index(kinds[:], b.Kind)]
 			if sum.LeftBytes += b.Bytes; b.Stuck == "" {
 				sum.advances = true
-			} else if sum.first == 0 || id <= sum.first {
-				sum.first, sum.Stuck = id, fmt.Sprintf("volume %d waits: %s", id, b.Stuck)
+			} else if sum.first == 0 || u.id <= sum.first {
+				sum.first, sum.Stuck = u.id, fmt.Sprintf("volume %d waits: %s", u.id, b.Stuck)
 			}
 		}
-	}
-	for first, u := range c.Sets.units {
-		add(first, u.outlook.Backlog)
-		s.countSet(u)
-	}
-	for id, u := range c.units {
-		add(id, u.outlook.Backlog)
 		if s.count(u); u.memory.Transfer.IsOpen() {
 			s.Transfers = append(s.Transfers, c.progressOf(u))
 		}
@@ -105,17 +88,18 @@ func (c *Controller) Summary() Summary {
 }
 
 func (s *Summary) count(u *unit) {
+	s.Unchecked = s.Unchecked || u.outlook.Unchecked
 	behind := len(u.memory.Notes) > 0 && len(u.with(wire.OrphanAhead)) > 0
 	if behind {
 		s.Behind++
 	}
-	if len(u.memory.Notes) > 0 && !u.memory.Transfer.IsOpen() && u.backlog(wire.WorkRepair).Kind == "" {
+	if len(u.memory.Notes) > 0 && !u.memory.Transfer.IsOpen() && u.outlook.Left(wire.WorkRepair).Kind == "" {
 		s.Unproven += len(u.with(wire.OrphanUnproven))
 	}
-	if behind || u.outlook.Trouble != "" {
-		s.Degraded = append(s.Degraded, u.id)
+	if behind || u.outlook.Trouble.Reason != "" {
+		s.Degraded = append(s.Degraded, u.id+blob.VolumeID(u.outlook.FirstColumn))
 	}
-	if u.outlook.Trouble != "" { // otherwise no member reads from the missing shards
+	if u.outlook.Trouble.Reason != "" { // otherwise no member reads from the missing shards
 		if s.MissingShards += u.outlook.Missing; u.outlook.Margin < 0 {
 			s.Unreadable++
 		}
@@ -123,13 +107,8 @@ func (s *Summary) count(u *unit) {
 }
 
 // Diagnose says what is the matter with the shards of a volume.
-func (c *Controller) Diagnose(id blob.VolumeID) (d wire.Diagnosis) {
-	if o := c.peek(id).outlook; o.Trouble != "" {
-		if d = (wire.Diagnosis{Kind: wire.TroubleShardMissing, Reason: o.Trouble, Servers: o.MissingOn}); o.Margin < 0 {
-			d.Kind = wire.TroubleTooFewShards
-		}
-	}
-	return d
+func (c *Controller) Diagnose(id blob.VolumeID) wire.Diagnosis {
+	return c.peek(volumeKey(id)).outlook.Trouble
 }
 
 // Doing says what is being done about the members of a volume, "" if there is nothing to do.
@@ -138,7 +117,7 @@ func (c *Controller) Doing(id blob.VolumeID) string {
 		_, doing := c.Sets.Diagnose(id)
 		return doing
 	}
-	u := c.peek(id)
+	u := c.peek(volumeKey(id))
 	_, lacking := c.term.Records.LackingSince(id)
 	switch wait := u.outlook.DelayedSince.Add(c.term.Cfg.RepairDelay).Sub(c.term.Now()).Round(time.Second); {
 	case u.memory.Transfer.IsOpen():
@@ -161,7 +140,7 @@ func (c *Controller) backlog(ids []blob.VolumeID, whyStuck func(blob.VolumeID, *
 	b := client.Backlog{Left: len(ids), Copying: []client.Copying{}, Stuck: []client.StuckVolume{}}
 	var u unit
 	for _, id := range ids {
-		if u = c.peek(id); u.memory.Transfer.IsOpen() && !u.memory.Transfer.Removes {
+		if u = c.peek(volumeKey(id)); u.memory.Transfer.IsOpen() && !u.memory.Transfer.Removes {
 			p := c.progressOf(&u)
 			b.Copying = append(b.Copying, client.Copying{VolumeID: uint32(id), From: p.From, To: p.To, Doing: p.Doing, Bytes: p.Bytes, Of: p.Of})
 		} else if len(b.Stuck) < maxStuck {
@@ -180,7 +159,7 @@ func (c *Controller) Changes(selects func(*state.Volume) bool) client.Backlog {
 		return !ok || !selects(v)
 	})
 	return c.backlog(ids, func(_ blob.VolumeID, u *unit) string {
-		return cmp.Or(plan.WithRemedy(u.outlook.ChangeStuck), u.failure[ofCopies])
+		return cmp.Or(plan.WithRemedy(u.outlook.ChangeStuck), u.failure[plan.OfCopies])
 	})
 }
 
@@ -200,7 +179,18 @@ func (c *Controller) RepairAll(reasonOf func(*state.Volume) string) client.Backl
 			ids = append(ids, one.ID)
 		}
 	}
-	stuckSets, rebuilds := c.Sets.repairs()
+	stuckSets, rebuilds := map[blob.VolumeID]string{}, []client.Copying(nil)
+	c.eachUnit(func(u *unit) {
+		if !u.isSet || u.outlook.Missing == 0 || len(u.outlook.Backlog) == 0 {
+			return
+		}
+		stuckSets[u.id] = u.stuck(wire.WorkRepair, wire.WorkEncoding)
+		for _, s := range u.running {
+			if s.Action == plan.RebuildColumn && u.rests[s.Attempt()].failures < stuckFailures {
+				rebuilds = append(rebuilds, client.Copying{VolumeID: uint32(u.id) + uint32(s.Position), Doing: s.Doing})
+			}
+		}
+	})
 	b := c.backlog(append(ids, slices.Sorted(maps.Keys(stuckSets))...), func(id blob.VolumeID, u *unit) string {
 		if v, ok := t.Machine.Volume(id); ok && t.Tree.TroubleOf(id) == topology.Away {
 			return reasonOf(v)

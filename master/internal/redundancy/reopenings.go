@@ -40,14 +40,14 @@ func (o *Openings) reopen(w plan.SetWish, fresh *state.Set, placeErr error) bool
 func (o *Openings) claimAtRest(set *state.Set) bool {
 	o.sets.c.mu.Lock()
 	defer o.sets.c.mu.Unlock()
-	atRest := o.sets.units[set.First] == nil && o.sets.c.term.Machine.View().SetOf(set.First) == set
+	atRest := o.sets.c.units[setKey(set.First)] == nil && o.sets.c.term.Machine.View().SetOf(set.First) == set
 	if atRest {
-		o.sets.creating.put(set.First, true)
+		o.sets.opening.put(setKey(set.First), true)
 	}
 	return atRest
 }
 
-func (o *Openings) takeReopening(step *plan.SetStep) error {
+func (o *Openings) takeReopening(step *plan.Step) error {
 	c, errs := o.sets.c, make([]error, len(step.Orders))
 	if err := c.leads(); err != nil {
 		return err
@@ -55,7 +55,7 @@ func (o *Openings) takeReopening(step *plan.SetStep) error {
 	async.Each(c.term.Clock, len(errs), func(i int) { _, errs[i] = o.sets.send(&step.Orders[i], "") })
 	// A column whose new epoch is recorded before its report would seem lost.
 	if !c.askForReports(step.Record.Holders()) {
-		errs[0] = cmp.Or(errs[0], errors.New("a holder does not report"))
+		errs[0] = cmp.Or(errs[0], errNoReport)
 	}
 	err := cmp.Or(errs...)
 	if err == nil {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestEncodingReservesSpaceUntilItsShardsAreBuilt(t *testing.T) {
-	c, f := New(termtest.New(t).Term, nil, nil, nil), &plan.Facts{ID: 1}
+	c, f := New(termtest.New(t).Term, nil, nil, nil), &decision{key: volumeKey(1)}
 	wantReserved := func(when string, want int64) {
 		t.Helper()
 		others := c.term.Ledger.Beside(2)

@@ -45,24 +45,15 @@ func (s *Sets) CheckPlacement(p blob.Placement, selects func(*state.Set) bool) (
 
 // SetPlacement records another replication for the selected sets, and closes them. The rounds then move or dissolve them if necessary.
 func (s *Sets) SetPlacement(p blob.Placement, selects func(*state.Set) bool) error {
-	for again := true; again; {
-		again = false
-		for set := range s.c.term.Machine.View().Sets() {
-			if set.Placement == p || !selects(set) {
-				continue
-			}
-			next := set.In(state.ReadOnly)
-			if next.Placement = p; set.State == state.Creating { // its creation fails now, and the rounds delete it
-				next.State = state.Creating
-			}
-			if _, err := s.write(next); node.IsConflict(err) {
-				again = true
-			} else if err != nil {
-				return fmt.Errorf("record the replication %s: %w", p, err)
-			}
+	_, err := s.changeAll(func(set *state.Set) bool { return set.Placement != p && selects(set) }, func(set *state.Set) error {
+		next := set.In(state.ReadOnly)
+		if next.Placement = p; set.State == state.Creating { // its creation fails now, and the rounds delete it
+			next.State = state.Creating
 		}
-	}
-	return nil
+		_, err := s.write(next)
+		return err
+	})
+	return err
 }
 
 // AddChanges adds the selected sets that do not satisfy their replication yet to a backlog.
@@ -72,7 +63,8 @@ func (s *Sets) AddChanges(b *client.Backlog, selects func(*state.Set) bool) {
 			continue
 		}
 		b.Left++
-		if doing, stuck := s.progress(f.First); doing != "" {
+		u := s.c.peek(setKey(f.First))
+		if doing, stuck := u.doing(), u.stuck(wire.WorkEncoding, wire.WorkRepair); doing != "" {
 			b.Copying = append(b.Copying, client.Copying{VolumeID: uint32(f.First), Doing: doing})
 		} else if stuck != "" && len(b.Stuck) < maxStuck {
 			b.Stuck = append(b.Stuck, client.StuckVolume{VolumeID: uint32(f.First), Reason: stuck})
@@ -80,50 +72,26 @@ func (s *Sets) AddChanges(b *client.Backlog, selects func(*state.Set) bool) {
 	}
 }
 
-// progress returns the step of a set that runs, and a lasting obstacle.
-func (s *Sets) progress(first blob.VolumeID) (doing, stuck string) {
-	s.c.mu.Lock()
-	defer s.c.mu.Unlock()
-	u := cmp.Or(s.units[first], &setUnit{})
-	if len(u.running) > 0 {
-		doing = u.running[0].Doing
-	}
-	return doing, cmp.Or(u.stuck(wire.WorkEncoding), u.stuck(wire.WorkRepair))
-}
-
-// isBusy reports whether a set has a move or another step. It needs Controller.mu, as mark does.
-func (s *Sets) isBusy(first blob.VolumeID) bool {
-	u := s.units[first]
-	return u != nil && (u.memory.Move != nil || len(u.running)+len(u.outlook.Steps) > 0)
-}
-
-// mark marks a column as leaving. A move that has become impossible loses its mark with the next decision.
-func (s *Sets) mark(first blob.VolumeID, m plan.Move) {
-	u := cmp.Or(s.units[first], &setUnit{first: first})
-	s.units[first], u.memory.Move = u, &m
-	s.news.add(first)
-}
-
 // MoveColumn is Controller.MoveShard for a column.
 func (s *Sets) MoveColumn(set *state.Set, id blob.VolumeID, to state.ServerID) (p Progress, err error) {
 	s.c.term.AwaitServers()
 	s.c.mu.Lock()
 	defer s.c.mu.Unlock()
-	f, move := s.examine(s.c.survey(), set.First), plan.Move{Number: int(id - set.First), To: to}
+	f, move := s.c.examine(s.c.survey(), setKey(set.First)).set, plan.Move{Number: int(id - set.First), To: to}
 	if f.Set == nil {
 		return p, fmt.Errorf("volume %d %w", id, node.ErrNotFound)
 	}
 	holder := f.Set.Columns[move.Number].Holder
 	p = Progress{VolumeID: id, From: f.Server(holder).Address, To: f.Server(to).Address, Of: f.ColumnBytes(), Doing: "moving it, and checking its stripes"}
-	switch u := cmp.Or(s.units[set.First], &setUnit{}); {
+	switch u := s.c.find(setKey(set.First)); {
 	case holder != to && u.memory.Avoids(to), u.stuck(wire.WorkRepair) != "":
-		err = fmt.Errorf("%w: volume %d: %s", node.ErrRefused, id, cmp.Or(u.stuck(wire.WorkRepair), u.failure))
-	case s.isBusy(set.First):
+		err = fmt.Errorf("%w: volume %d: %s", node.ErrRefused, id, cmp.Or(u.stuck(wire.WorkRepair), u.failure[plan.OfColumns]))
+	case u.isBusy():
 	case holder == to:
 		p.Done = true
 	default:
 		if err = f.CheckMove(move); err == nil {
-			s.mark(set.First, move)
+			s.c.mark(u.key, move)
 		}
 	}
 	return p, err

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"weed/internal/blob"
@@ -14,12 +13,8 @@ import (
 	"weed/master/state"
 )
 
-// take takes a step for a set, and then fetches the report that shows its effect. It returns the status of the last order.
-func (s *Sets) take(f *plan.SetFacts, step *plan.SetStep) (status wire.ColumnStatus, err error) {
-	t := s.c.term
-	if err = s.c.leads(); err == nil && step.Action == plan.DiscardColumn && !slices.Contains(f.Removed, step.Orders[0].Column.Set) {
-		err = s.confirm(f, step)
-	}
+func (s *Sets) take(f *plan.SetFacts, step *plan.Step) error {
+	t, err := s.c.term, s.c.leads()
 	if err == nil && step.Record != nil {
 		if _, err = s.write(step.Record); len(step.Record.Twins.Members) > 0 { // their volume may be new
 			id := step.Record.VolumeID(step.Record.Twins.Position)
@@ -28,72 +23,59 @@ func (s *Sets) take(f *plan.SetFacts, step *plan.SetStep) (status wire.ColumnSta
 			s.c.askForReports(step.Record.Twins.Members)
 		}
 	}
-	for i := 0; i < len(step.Orders) && err == nil; i++ {
-		sum := status.Sum
-		if status, err = s.send(&step.Orders[i], step.Work); err == nil && !s.c.askForReports([]state.ServerID{step.Orders[i].Server}) {
-			err = errors.New("the server does not report")
-		}
-		if err == nil && step.Orders[i].Step == wire.StepClone && status.Sum != sum {
-			err = errors.New("the new copies differ: run the same release on all volume servers")
-		}
-	}
 	if err == nil && step.Action == plan.RemoveSet {
-		if err = s.confirm(f, step); err == nil {
-			err = s.remove(f.Set)
-		}
+		err = s.remove(f.Set)
+	} else if err == nil {
+		err = s.sendAll(step)
 	}
 	switch {
+	case node.IsConflict(err) && f.Set != nil && t.Machine.View().SetOf(f.First) != f.Set:
+		return errSkipped
 	case err != nil:
+	case step.Action == plan.CompleteColumn:
+		t.Tree.TrustColumn(f.Recorded(step.Position))
 	case f.Taken:
 		t.Records.Sync(f.First + blob.VolumeID(step.Position)) // the topology forgets the column's length
-	case f.Set == nil, step.Action == plan.RebuildColumn, step.Action == plan.DiscardColumn, step.Action == plan.RemoveSet:
+	case f.Set == nil, step.Action == plan.RebuildColumn, step.Deletes():
 		t.Log.Info("stripes of large objects", "volume", uint32(f.First), "step", step.Doing)
 	}
+	return err
+}
+
+// sendAll sends the orders of a step one by one, and fetches a report after each.
+func (s *Sets) sendAll(step *plan.Step) error {
+	var sum uint32
+	for i := range step.Orders {
+		o := &step.Orders[i]
+		status, err := s.send(o, step.Work)
+		if err == nil && o.Step == wire.StepClone && status.Sum != sum {
+			err = errors.New("the new copies differ: run the same release on all volume servers")
+		}
+		switch {
+		case err != nil && o.Builds():
+			return &plan.PartError{Err: err, Server: o.Server}
+		case err != nil || !s.c.askForReports([]state.ServerID{o.Server}):
+			return cmp.Or(err, errNoReport)
+		}
+		sum, step.Compared.Covered = status.Sum, status.Covered
+	}
+	return nil
+}
+
+func (s *Sets) send(o *plan.ColumnOrder, work wire.WorkKind) (status wire.ColumnStatus, err error) {
+	t, bytes := s.c.term, uint64(0)
+	if o.Step == wire.StepRebuild { // the data of twins counts when it is encoded
+		bytes = o.Bytes
+	}
+	err = s.c.repeat(work, bytes, func() (bool, string, error) {
+		status = wire.ColumnStatus{}
+		err := t.OrderColumn(string(o.Server), &o.ColumnCommand, &status)
+		if status.Running && o.IsObsolete(t.Machine.View().SetOf(blob.VolumeID(o.ID))) {
+			err = errSkipped
+		}
+		return status.Running, status.Error, err
+	})
 	return status, err
-}
-
-// confirm returns nil if fresh reports of all columns still give a step, and this master may take it.
-func (s *Sets) confirm(f *plan.SetFacts, step *plan.SetStep) error {
-	if !s.c.askForReports(f.Witnesses()) {
-		return errors.New("a holder does not report")
-	}
-	s.c.mu.Lock()
-	now := s.examine(s.c.survey(), f.First)
-	due := now.Set == f.Set && slices.ContainsFunc(cmp.Or(s.units[f.First], &setUnit{}).outlook.Steps, func(other plan.SetStep) bool { return other.SetAttempt == step.SetAttempt })
-	s.c.mu.Unlock()
-	if !due {
-		return errSkipped
-	}
-	return s.c.leads()
-}
-
-// send repeats an order until the server has carried it out, or has failed to.
-func (s *Sets) send(o *plan.ColumnOrder, work wire.WorkKind) (wire.ColumnStatus, error) {
-	t := s.c.term
-	count := func(bytes uint64) {
-		if work != "" {
-			t.Meters[work].Add(t.Now(), bytes)
-		}
-	}
-	for {
-		var status wire.ColumnStatus
-		count(0)
-		switch err := t.OrderColumn(string(o.Server), &o.ColumnCommand, &status); {
-		case err != nil:
-			return status, err
-		case status.Error != "":
-			return status, errors.New(status.Error)
-		case !status.Running:
-			if o.Step == wire.StepRebuild { // the data of twins counts when it is encoded
-				count(o.Bytes)
-			}
-			return status, nil
-		case o.IsObsolete(t.Machine.View().SetOf(blob.VolumeID(o.ID))):
-			return status, errSkipped
-		case !t.Lease.Held():
-			return status, node.ErrNoLeader
-		}
-	}
 }
 
 func (s *Sets) mastersKnow() error {
@@ -107,37 +89,42 @@ func (s *Sets) write(set *state.Set) (*state.Set, error) {
 	if err := s.mastersKnow(); err != nil {
 		return nil, err
 	}
-	defer s.news.add(set.First)
+	defer s.c.news.add(setKey, set.First)
 	return node.Propose(s.c.term.Ctx, s.c.term.Store, state.PutSet(set))
 }
 
 // remove removes the record of a set. The rounds then delete its columns, also those that come back later.
 func (s *Sets) remove(set *state.Set) error {
-	defer s.news.add(set.First)
+	defer s.c.news.add(setKey, set.First)
 	s.c.term.KnownSets.Note(set) // it may be younger than a heartbeat interval
 	_, err := node.Propose(s.c.term.Ctx, s.c.term.Store, state.RemoveSet(set))
 	return err
 }
 
-// DeleteIn deletes the sets of a collection, and returns their number.
-func (s *Sets) DeleteIn(collection string) (deleted int, _ error) {
+// changeAll changes the records of the selected sets until none is selected, and returns their number.
+func (s *Sets) changeAll(selects func(*state.Set) bool, change func(*state.Set) error) (changed int, _ error) {
 	for again := true; again; {
 		again = false
 		for set := range s.c.term.Machine.View().Sets() {
-			if set.Collection != collection {
+			if !selects(set) {
 				continue
 			}
-			switch err := s.remove(set); {
+			switch err := change(set); {
 			case err == nil:
-				deleted++
+				changed++
 			case node.IsConflict(err):
 				again = true
 			default:
-				return deleted, fmt.Errorf("delete collection %s: %w", collection, err)
+				return changed, fmt.Errorf("change the record of volume %d: %w", set.First, err)
 			}
 		}
 	}
-	return deleted, nil
+	return changed, nil
+}
+
+// DeleteIn deletes the sets of a collection, and returns their number.
+func (s *Sets) DeleteIn(collection string) (deleted int, _ error) {
+	return s.changeAll(func(set *state.Set) bool { return set.Collection == collection }, s.remove)
 }
 
 // Forget deletes a set that has lost too many columns for good. The error is ErrRefused while anything may bring them back. It also

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 
-	"weed/client"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/compaction"
@@ -18,20 +17,13 @@ import (
 
 // takeForShards takes a step for the log or its shards, and then fetches the reports and lists that show its effect.
 func (c *Controller) takeForShards(f *plan.Facts, s *plan.Step) (err error) {
-	switch {
-	case !s.Confirm:
-		err = c.leads()
-	// A member may have obeyed an earlier order since its last report, or an order of masters that have lost their records.
-	case c.askForReports(f.Volume.Members):
-		err = c.confirm(f, s)
-	default:
-		err = errors.New("a member does not report")
-	}
-	switch {
+	switch err = c.leads(); {
 	case err != nil:
 	case s.Action == plan.Write:
 		if err = c.write(s.Change); err == nil {
 			c.term.Log.Info("erasure coding of a volume", "volume", uint32(f.ID), "step", s.Doing)
+		} else if node.IsConflict(err) {
+			err = errSkipped
 		}
 	case s.Action == plan.Compact:
 		err = compaction.ForCoding(c.term, f.Volume, f.EncodingClass(), s.KeepBytes)
@@ -76,43 +68,20 @@ func (c *Controller) askForReports(servers []state.ServerID) bool {
 	return errors.Join(errs...) == nil
 }
 
-// send repeats an order until the server has carried it out, or has failed to.
 func (c *Controller) send(ctx context.Context, f *plan.Facts, s *plan.Step) error {
-	id := f.ID
 	kind, bytes := f.WorkOf(&s.Order)
-	count := func(done uint64) {
-		if kind != "" {
-			c.term.Meters[kind].Add(c.term.Now(), done)
-		}
-	}
-	for counted := int64(0); ctx.Err() == nil; {
-		count(0)
+	counted := int64(0)
+	return c.repeat(kind, bytes, func() (bool, string, error) {
 		var status wire.ErasureStatus
-		err := c.term.Order(string(s.Server), wire.PathErasure, &s.Order, &status)
-		var refused *client.StatusError
-		switch {
-		case errors.As(err, &refused):
-			return errors.New(refused.Message)
-		case err != nil:
-			return err
-		case status.Error != "":
-			return errors.New(status.Error)
-		case !status.Running:
-			count(bytes)
-			return nil
+		if err := c.term.Order(string(s.Server), wire.PathErasure, &s.Order, &status); err != nil || !status.Running {
+			return false, status.Error, err
 		}
-		c.mu.Lock()
-		c.unitOf(id).bytes += status.Bytes - counted
-		c.mu.Unlock()
-		counted = status.Bytes
-		if v, ok := c.term.Machine.Volume(id); s.Order.Step != wire.StepDelete && (!ok || !node.Served(v)) {
-			return errSkipped
+		c.update(f.ID, func(u *unit) { u.bytes, counted = u.bytes+status.Bytes-counted, status.Bytes })
+		if v, ok := c.term.Machine.Volume(f.ID); !s.Deletes() && (!ok || !node.Served(v)) {
+			return false, "", errSkipped
 		}
-		if !c.term.Lease.Held() {
-			return node.ErrNoLeader
-		}
-	}
-	return ctx.Err()
+		return true, status.Error, ctx.Err()
+	})
 }
 
 // mastersKnow returns ErrRefused unless all masters can record erasure coding.

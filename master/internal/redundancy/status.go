@@ -44,14 +44,14 @@ func (c *Controller) Status(from blob.VolumeID, only bool) client.ErasureStatus 
 
 func (c *Controller) describe(f *plan.Facts, blind bool) client.ErasureVolume {
 	one, wants := f.Describe()
-	u := c.peek(f.ID)
-	one.Members, one.Doing, one.Bytes, one.Failure = c.term.AddressesOf(f.Volume.Members), u.doing, u.bytes, u.failure[ofShards]
+	u := c.peek(volumeKey(f.ID))
+	one.Members, one.Doing, one.Bytes, one.Failure = c.term.AddressesOf(f.Volume.Members), u.doing(), u.bytes, u.failure[plan.OfShards]
 	switch {
-	case u.doing != "":
+	case u.doing() != "":
 		one.Waits = ""
 	case wants && blind:
 		one.Waits = "the masters wait for the volume servers to report"
-	case wants && slices.ContainsFunc(u.next, func(p pending) bool { return p.lane == ofShards && p.need != nil }):
+	case wants && slices.ContainsFunc(u.next, func(p pending) bool { return p.Action.Lane() == plan.OfShards && p.need != nil }):
 		one.Waits = cmp.Or(one.Waits, "the servers are busy with other copies and shards")
 	}
 	return one

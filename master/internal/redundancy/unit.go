@@ -7,22 +7,33 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/internal/place"
 	"weed/master/internal/plan"
 	"weed/master/state"
 	"weed/topology"
 )
 
-// The lanes. A unit's copies and its shards each take one step at a time, so a long rebuild does not hold up a copy that returns.
-const (
-	ofShards = iota
-	ofCopies
-)
+// A key names a unit. A set goes by the id of its first column, which is also the id of a volume while the set dissolves.
+type key struct {
+	id    blob.VolumeID
+	isSet bool
+}
 
-func laneOf(s *plan.Step) int {
-	if s.Action.IsForCopies() {
-		return ofCopies
+func volumeKey(id blob.VolumeID) key { return key{id: id} }
+func setKey(first blob.VolumeID) key { return key{first, true} }
+
+// keyOf returns the unit of a volume or a column.
+func keyOf(view *state.View, id blob.VolumeID) key {
+	if view.IsColumn(id) {
+		return setKey(view.SetOf(id).First)
 	}
-	return ofShards
+	return volumeKey(id)
+}
+
+// compare puts volumes first, because a set that dissolves depends on their outlooks.
+func (k key) compare(other key) int {
+	return cmp.Or(place.FirstIf(other.isSet, k.isSet), cmp.Compare(k.id, other.id))
 }
 
 const (
@@ -33,31 +44,28 @@ const (
 
 // unit is what the controller keeps for a unit that is not at rest. Controller.mu guards it.
 type unit struct {
-	id      blob.VolumeID
+	key
 	memory  plan.Memory
 	outlook plan.Outlook // of the last decision, without steps
-	urgency plan.Urgency
-	next    []pending // for the steps of that decision that may begin
+	steps   int          // of that decision
+	next    []pending    // for those that may begin
 
-	busy    [2]int    // steps in progress, by lane. Only vacuums overlap: see Controller.Vacuum
-	failure [2]string // of the last step that has failed, by lane
-
-	doing string // the step for the shards
-	bytes int64  // that this step has worked through
-	rests map[plan.Attempt]rest
+	running []*plan.Step       // replaced, never changed
+	failure [plan.Lanes]string // of the last step that has failed
+	bytes   int64              // that the step for the shards has worked through
+	rests   map[plan.Attempt]rest
 	// keepUntil keeps the failure of a move for a while, although the unit is at rest. Otherwise the move would be marked again at once.
 	keepUntil time.Time
 
 	// tried has the steps for the copies that were taken since the last news. They are repeated with the next news or heartbeat interval.
-	tried    []plan.Attempt
-	deleting bool                  // the step in progress deletes a copy
-	slot     *topology.Reservation // for the transfer's copy, until that is created
-	release  func()                // of the transfer's capacity
+	tried   []plan.Attempt
+	slot    *topology.Reservation // for the transfer's copy, until that is created
+	release func()                // of the transfer's capacity
 }
 
 // pending is what a step waits for.
 type pending struct {
-	lane int
+	plan.Attempt
 	need *plan.Need
 }
 
@@ -68,72 +76,141 @@ type rest struct {
 	failures int // in a row
 }
 
-func (u *unit) pauses(s *plan.Step, now time.Time) bool {
-	return u.busy[laneOf(s)] > 0 || slices.Contains(u.tried, s.Attempt()) || u.rests[s.Attempt()].until.After(now)
+// longer returns the rest after one more failure.
+func (r rest) longer(now time.Time, least, most time.Duration) rest {
+	pause := min(max(2*r.pause, least), most)
+	return rest{pause, now.Add(pause), r.failures + 1}
 }
 
-// unitOf needs c.mu, as does all that follows.
-func (c *Controller) unitOf(id blob.VolumeID) *unit {
-	if c.units[id] == nil {
-		c.units[id] = &unit{id: id}
-		c.news.watched.Store(id, nil)
+func (u *unit) runs(action plan.Action) bool {
+	return slices.ContainsFunc(u.running, func(s *plan.Step) bool { return s.Action == action })
+}
+
+// isLocked reports whether a step in progress excludes another step.
+func (u *unit) isLocked(a plan.Attempt) bool {
+	return slices.ContainsFunc(u.running, func(s *plan.Step) bool { return s.Attempt().Excludes(a) })
+}
+
+// changesLog reports whether a step for the log or its shards is in progress.
+func (u *unit) changesLog() bool { return u.isLocked(plan.Attempt{Action: plan.Compact}) }
+
+// doing describes a step in progress for the shards or the columns, or returns "".
+func (u *unit) doing() (doing string) {
+	for _, s := range u.running {
+		doing = cmp.Or(doing, s.Doing)
 	}
-	return c.units[id]
+	return doing
+}
+
+// isBusy reports whether a move of a shard or a column has to wait.
+func (u *unit) isBusy() bool {
+	return u.memory.Move != nil || u.doing() != "" || u.isSet && u.steps > 0
+}
+
+// stuck says why the first of some kinds of work can't go on, or returns "".
+func (u *unit) stuck(kinds ...wire.WorkKind) (why string) {
+	for _, kind := range kinds {
+		why = cmp.Or(why, u.outlook.Left(kind).Stuck)
+	}
+	return why
+}
+
+func (u *unit) pauses(a plan.Attempt, now time.Time) bool {
+	return u.isLocked(a) || slices.Contains(u.tried, a) || u.rests[a].until.After(now)
+}
+
+// find returns a unit, or a blank unit for one that is at rest. It needs c.mu, as does all that follows.
+func (c *Controller) find(k key) *unit {
+	if u := c.units[k]; u != nil {
+		return u
+	}
+	return &unit{key: k}
+}
+
+// unitOf is find for a caller that changes the unit.
+func (c *Controller) unitOf(k key) *unit {
+	if c.units[k] == nil {
+		c.units[k] = &unit{key: k}
+		c.news.watched.Store(k, nil)
+	}
+	return c.units[k]
 }
 
 func (c *Controller) admits(servers *plan.Cluster, u *unit, p pending) bool {
-	// Transfers have a bound of their own, and must not wait for commands to servers that hang.
-	transfers := p.lane == ofCopies && (p.need != nil || u.memory.Transfer.IsOpen())
-	return (transfers || c.running[p.lane] < max(maxRunning, servers.Disks)) && servers.Admits(p.need)
+	// A step with a need has a bound of its own, and must not wait for commands to servers that hang. Nor must an open transfer.
+	bounded := p.need != nil || p.Action.Lane() == plan.OfCopies && u.memory.Transfer.IsOpen()
+	return !u.isLocked(p.Attempt) && (bounded || c.running[p.Action.Lane()] < max(maxRunning, servers.Disks)) && servers.Admits(p.need)
 }
 
 func (c *Controller) mayAdvance(servers *plan.Cluster, u *unit) bool {
-	return slices.ContainsFunc(u.next, func(p pending) bool { return u.busy[p.lane] == 0 && c.admits(servers, u, p) })
+	return slices.ContainsFunc(u.next, func(p pending) bool { return c.admits(servers, u, p) })
+}
+
+// A decision is an outlook with its facts. Either volume or set is nil.
+type decision struct {
+	key
+	plan.Outlook
+	servers *plan.Cluster
+	volume  *plan.Facts
+	set     *plan.SetFacts
+}
+
+// decide asks the planner about a unit. It changes nothing.
+func (c *Controller) decide(servers *plan.Cluster, u *unit) *decision {
+	d := &decision{key: u.key, servers: servers}
+	if u.isSet {
+		d.set, d.Outlook = c.Sets.decide(servers, u)
+	} else {
+		d.volume = c.gather(servers, u.id)
+		d.volume.Tidy(u.changesLog())
+		d.Outlook = plan.Decide(d.volume)
+	}
+	return d
 }
 
 // examine decides on a unit, and notes its outlook. It forgets a unit that is at rest.
-func (c *Controller) examine(servers *plan.Cluster, id blob.VolumeID) (*plan.Facts, []plan.Step) {
-	f, u := c.gather(servers, id), cmp.Or(c.units[id], &unit{})
-	f.Tidy(u.busy[ofShards] > 0)
-	o := plan.Decide(f)
-	c.decisions++
-	c.logObstacles(f, &o)
-	if u.busy[ofShards] == 0 { // otherwise the facts show only a part of that step
-		c.noteEncoding(f, &u.outlook, &o)
-	}
-	unlisted := func(name state.ServerID) bool { return f.Server(name).Presence == plan.Unknown }
-	unsure := !f.Blind && (slices.ContainsFunc(f.Volume.Coding().Code.Holders, unlisted) ||
-		slices.ContainsFunc(f.Shards, func(s plan.Shard) bool { return unlisted(s.On) }) || o.Waits != "" && f.AwaitsLists())
-	if o.IsAtRest() && f.Memory.IsEmpty() && !unsure && u.busy == [2]int{} && !f.Now.Before(u.keepUntil) {
-		delete(c.units, id)
-		c.news.watched.Delete(id)
-		c.agenda.file(&unit{id: id}, false)
-		return f, nil
-	}
-	u = c.unitOf(id)
-	u.memory, u.outlook, u.urgency, u.next = f.Memory, o, f.Urgency(&o), nil
-	u.outlook.Steps = nil
-	for i := range o.Steps {
-		s := &o.Steps[i]
-		if !u.pauses(s, f.Now) {
-			u.next = append(u.next, pending{laneOf(s), s.Need})
-		}
-		if len(o.Backlog) > 0 && u.rests[s.Attempt()].failures >= stuckFailures {
-			o.Backlog[0].Stuck = cmp.Or(o.Backlog[0].Stuck, u.failure[ofShards]+". Check that server and its disk")
+func (c *Controller) examine(servers *plan.Cluster, k key) *decision {
+	u := c.find(k)
+	d, steps := c.decide(servers, u), slices.Clone(u.running)
+	u.next, c.decisions = nil, c.decisions+1
+	for i := range d.Steps {
+		s := &d.Steps[i]
+		if steps = append(steps, s); !u.pauses(s.Attempt(), servers.Now) {
+			u.next = append(u.next, pending{s.Attempt(), s.Need})
 		}
 	}
-	c.agenda.file(u, unsure)
-	return f, o.Steps
+	for _, s := range steps {
+		if u.rests[s.Attempt()].failures >= stuckFailures {
+			d.NoteFailing(s, u.failure[s.Action.Lane()]+". Check that server and its disk")
+		}
+	}
+	if k.isSet {
+		c.Sets.note(u, &d.Outlook)
+	} else {
+		u.memory = d.volume.Memory
+		if c.logObstacles(d.volume, &d.Outlook); !u.changesLog() { // otherwise the facts show only a part of that step
+			c.noteEncoding(d.volume, &u.outlook, &d.Outlook)
+		}
+	}
+	if d.IsAtRest() && u.memory.IsEmpty() && len(u.running) == 0 && !servers.Now.Before(u.keepUntil) {
+		delete(c.units, k)
+		c.news.watched.Delete(k)
+		c.agenda.file(&unit{key: k})
+		return d
+	}
+	u.outlook = d.Outlook
+	u.outlook.Steps, u.steps, c.units[k] = nil, len(d.Steps), u
+	c.news.watched.Store(k, nil)
+	c.agenda.file(u)
+	return d
 }
 
 // noteEncoding accounts for the plain copies that shards are to replace.
 func (c *Controller) noteEncoding(f *plan.Facts, before, o *plan.Outlook) {
-	if _, was := c.expanded[f.ID]; o.Expanded {
-		c.expanded.put(f.ID, true)
-	} else if was {
-		delete(c.expanded, f.ID)
+	if c.expanded[volumeKey(f.ID)] && !o.Expanded {
 		c.noteFreed()
 	}
+	c.expanded.put(volumeKey(f.ID), o.Expanded)
 	c.term.Ledger.Set(space.Waiting, f.ID, o.Frees)
 	if frees := len(o.Frees) > 0; frees != (len(before.Frees) > 0) && f.Tight && (!frees || f.Volume.Coding().Code.ID == 0) {
 		c.noteFreed() // other volumes have that space now, or may count on it
@@ -161,19 +238,21 @@ func (c *Controller) logObstacles(f *plan.Facts, o *plan.Outlook) {
 	}
 }
 
-// advance starts the first step of each lane that can begin.
-func (c *Controller) advance(servers *plan.Cluster, id blob.VolumeID) {
-	f, steps := c.examine(servers, id)
-	for i := range steps {
-		s, u := &steps[i], c.units[id]
-		switch {
-		case u.pauses(s, f.Now) || !c.admits(servers, u, pending{laneOf(s), s.Need}):
+// advance starts the steps of a unit that can begin.
+func (c *Controller) advance(servers *plan.Cluster, k key) {
+	d, records := c.examine(servers, k), false
+	for i := range d.Steps {
+		switch s, u := &d.Steps[i], c.units[k]; {
+		case u.pauses(s.Attempt(), servers.Now) || !c.admits(servers, u, pending{s.Attempt(), s.Need}):
+		case records && s.Record != nil: // it would conflict
 		case s.Action == plan.Begin || s.Action == plan.End: // these change only the memory, and so the other steps
-			c.noteCopies(f, s, nil)
-			c.advance(servers, id)
+			c.noteCopies(d.volume, s, nil)
+			c.advance(servers, k)
 			return
 		default:
-			c.start(f, s)
+			end := c.begin(d, s)
+			c.term.Jobs.Start(func() { end(c.take(d, s)) })
+			records = records || s.Record != nil
 		}
 	}
 }
