@@ -19,7 +19,12 @@ func shardsCell(v *client.Volume) cell {
 	if all == 0 {
 		return cell{}
 	}
-	there := all - v.Erasure.MissingShards()
+	there := 0
+	for _, shard := range v.Shards() {
+		if shard.State == "intact" {
+			there++
+		}
+	}
 	c := cell{Text: fmt.Sprintf("%d of %d", there, all), order: float64(there)}
 	if there < all {
 		c.Class = bad

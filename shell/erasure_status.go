@@ -173,7 +173,13 @@ func shardsOf(v *client.ErasureVolume) string {
 	if len(v.Shards) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%d/%d", len(v.Shards)-v.MissingShards(), len(v.Shards))
+	intact := 0
+	for _, shard := range v.Shards {
+		if shard.State == "intact" { // an unknown shard is not missing, but does not count either
+			intact++
+		}
+	}
+	return fmt.Sprintf("%d/%d", intact, len(v.Shards))
 }
 
 func stepOf(v *client.ErasureVolume) string {

@@ -3,6 +3,7 @@ package leadership
 import (
 	"math/rand/v2"
 	"slices"
+	"syscall"
 	"testing"
 	"time"
 
@@ -151,4 +152,23 @@ func (s *simStore) drainUnderFaults() {
 	if view, name := s.Machine.View(), state.ServerID(leaving.name); view.VolumeCountOn(name)+view.ShardCountOn(name)+view.ColumnCountOn(name) > 0 {
 		s.t.Errorf("the drain of %s is stuck\n%s", name, s)
 	}
+}
+
+func TestReplacedDiskThatDoesNotListItsShardsHasNone(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 2, 80, equal(5, 8))
+	s.fillTo(s.usable() / 4)
+	had := len(s.disks[0].shards)
+	s.intercept = func(d *simDisk, _, out any) error {
+		if _, lists := out.(*wire.Shards); lists && d == s.disks[0] {
+			return syscall.EIO
+		}
+		return nil
+	}
+	s.replace(s.disks[0])
+	if missing := s.leader.Redundancy.Summary().MissingShards; missing != had || had == 0 {
+		t.Errorf("%d of its %d shards are reported as missing", missing, had)
+	}
+	s.endFaults()
+	s.wantWhole()
 }

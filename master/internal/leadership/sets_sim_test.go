@@ -1,6 +1,7 @@
 package leadership
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"syscall"
@@ -10,6 +11,7 @@ import (
 	"weed/internal/test/seeded"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/state"
 )
 
 // newStripedStore is newSimStore for clients that write large objects.
@@ -124,5 +126,36 @@ func TestDeletionOfAColumnNeedsFreshReports(t *testing.T) {
 				}
 			}).wantDissolved()
 		})
+	}
+}
+
+func TestSetsAtRestAreNotDecidedInEachInterval(t *testing.T) {
+	t.Parallel()
+	s := newStripedStore(t, 2, equal(5, 8))
+	s.fillTo(s.usable() * 3 / 4)
+	const pulses = 60
+	before := s.leader.Redundancy.Summary().Decisions
+	s.Pass(pulses * s.Cfg.Pulse)
+	// An open set is examined in each interval.
+	if sets, decisions := s.Machine.View().SetCount(), s.leader.Redundancy.Summary().Decisions-before; sets < 10 || decisions > sets+2*pulses {
+		t.Errorf("%d decisions on %d sets", decisions, sets)
+	}
+}
+
+func TestTwinsAvoidAServerThatRefusesThem(t *testing.T) {
+	var refuser *simDisk
+	s := startDissolving(t, func(s *simStore) {
+		s.add("m0", 8)
+		s.Do(func() {
+			_ = s.leader.Redundancy.SetPolicy("", state.Policy{Mode: state.Copies})
+			s.onColumnStep(wire.StepClone, func(d *simDisk, _ *wire.ColumnCommand, status *wire.ColumnStatus) {
+				if refuser = cmp.Or(refuser, d); d == refuser {
+					status.Error = "no"
+				}
+			})
+		})
+	})
+	if refuser == nil || s.columns() > 0 {
+		t.Errorf("columns are left\n%s", s)
 	}
 }

@@ -32,6 +32,7 @@ type Server struct {
 	Codes            bool // it can hold shards
 	Columns          bool // it can hold columns
 	Outdated         bool // it lacks wire.Shards.Feeds
+	Unlisted         bool // while it is Unknown, it has no earlier list that still counts
 	Draining         bool
 	Paused           bool // its drain would be refused now
 	Replaced         bool // it is down, and another server has its address
@@ -45,7 +46,7 @@ type Server struct {
 // Resembles reports whether a server has kept its place and its state. It ignores that a list is unknown for a moment after each change.
 func (s *Server) Resembles(other *Server) bool {
 	return s.Location() == other.Location() && min(s.Presence, Unknown) == min(other.Presence, Unknown) && s.Draining == other.Draining &&
-		s.Paused == other.Paused && s.Up == other.Up
+		s.Paused == other.Paused && s.Up == other.Up && s.Unlisted == other.Unlisted
 }
 
 // Location converts a server for package topology.

@@ -81,7 +81,7 @@ func (c *Cluster) Balance(lists map[state.ServerID][]wire.Shard, factsOf func(bl
 			columns[from.Name] = columns[from.Name][1:]
 			position, bytes := slices.Index(f.Set.Holders(), from.Name), f.ColumnBytes()
 			for _, to := range slices.Backward(targets) {
-				if gains(from, to, bytes) && f.mayMove(position, to.Server) {
+				if gains(from, to, bytes) && !f.Memory.Avoids(to.Name) && f.mayMove(position, to.Server) {
 					f.assume(position, to.Server)
 					from.Free = from.Free.With(space.Claim{Takes: -bytes})
 					moves = append(moves, ShardMove{f.Set.VolumeID(position), Move{position, to.Name}, from.Name, bytes})

@@ -23,9 +23,12 @@ const (
 	lost   // the holder is up without the shard, or has been down for too long
 )
 
-// condition returns how a shard stands.
+// condition returns how a shard stands, as far as a step may rely on that.
 func (f *Facts) condition(code *state.Code, number int) condition {
-	return f.conditionOn(f.Server(code.Holders[number]), code, number)
+	if at := f.Server(code.Holders[number]); at.Presence != place.Unknown {
+		return f.standing(at, code, number)
+	}
+	return unlisted
 }
 
 // listed returns a shard of a code as its holder has last listed it, or nil.
@@ -38,14 +41,15 @@ func (f *Facts) listed(code *state.Code, number int) *Shard {
 	return nil
 }
 
-func (f *Facts) conditionOn(at *place.Server, code *state.Code, number int) condition {
+// standing is condition for margins and reports. Under writes the leader is often fetching a list, and the last list counts meanwhile.
+func (f *Facts) standing(at *place.Server, code *state.Code, number int) condition {
 	s := f.listed(code, number)
 	switch {
-	case at.Presence == place.Unknown:
+	case at.Presence == place.Unknown && at.Unlisted:
 		return unlisted
 	case at.Presence == place.Away && !at.Draining:
 		return absent
-	case at.Presence != place.Ready || s == nil:
+	case at.Presence < place.Unknown || s == nil:
 		return lost
 	case s.Damaged:
 		return damaged
@@ -81,7 +85,9 @@ func (c *coded) count(kinds ...condition) (n int) {
 func (c *coded) readable() bool { return c.count(intact, unlisted, damaged) >= c.code.Scheme.Data }
 
 // lacksBlocks reports whether a rebuild depends on damaged shards.
-func (c *coded) lacksBlocks() bool { return c.Margin < 0 && c.readable() && c.plainSource() == nil }
+func (c *coded) lacksBlocks() bool {
+	return c.count(intact, unlisted) < c.code.Scheme.Data && c.readable() && c.plainSource() == nil
+}
 
 func (c *coded) uses(m *Member) bool { return m.Code == c.code.ID }
 
@@ -107,7 +113,13 @@ func (c *coded) tend() {
 		}
 		return
 	}
-	c.Margin, c.Missing = c.count(intact, unlisted)-c.code.Scheme.Data, c.count(damaged, absent, lost)
+	var where []string
+	for n, holder := range c.code.Holders {
+		if at := c.Server(holder); c.standing(at, c.code, n) != intact {
+			where = append(where, at.Address)
+		}
+	}
+	c.Margin, c.Missing = c.code.Scheme.Parity-len(where), len(where)
 	c.relocate()
 	c.tellHolders()
 	switch {
@@ -118,7 +130,7 @@ func (c *coded) tend() {
 	case (len(c.Steps) == 0 || c.Steps[0].Action != Write) && !c.hopeless(): // a shard that has turned up need not be built
 		c.rebuild()
 	}
-	c.explain()
+	c.explain(slices.DeleteFunc(where, func(address string) bool { return address == "" }))
 	c.deleteShards()
 	if !c.settled() {
 		return
@@ -263,15 +275,9 @@ func (c *coded) build(number int) {
 }
 
 // explain says what is the matter with the shards. The text does not name the volume, so that the volumes of a failed server share it.
-func (c *coded) explain() {
+func (c *coded) explain(where []string) {
 	if c.Missing == 0 || c.all(func(m *Member) bool { return m.Reported && !c.uses(m) }) {
 		return
-	}
-	var where []string
-	for n, condition := range c.conditions {
-		if condition >= damaged && c.code.Holders[n] != "" {
-			where = append(where, c.Server(c.code.Holders[n]).Address)
-		}
 	}
 	slices.Sort(where)
 	c.Trouble.Kind, c.Trouble.Servers = wire.TroubleShardMissing, where

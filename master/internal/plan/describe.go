@@ -50,7 +50,7 @@ func (f *Facts) Describe() (_ client.ErasureVolume, wants bool) {
 	}
 	for n, holder := range code.Holders {
 		at := f.Server(holder)
-		s := client.ErasureShard{Number: n, Server: at.Address, State: conditionNames[f.condition(code, n)]}
+		s := client.ErasureShard{Number: n, Server: at.Address, State: conditionNames[f.standing(at, code, n)]}
 		if holder != "" && at.Presence < place.Unknown && at.Loss != node.Emptied {
 			s.State = conditionNames[absent]
 		}

@@ -39,7 +39,7 @@ type Memory struct {
 	Vacuum   bool // an operator has asked for a vacuum
 	Move     *Move
 	failed   place.Failures
-	failures int // their sum
+	failures int // of shards
 
 	Transfer Transfer
 	Notes    map[state.ServerID]Note
@@ -152,7 +152,9 @@ func (m *Memory) NoteCopies(s *Step, err error, now time.Time) (over bool) {
 	case Compare:
 		t.Compared = t.Compared || s.Server == t.To && err == nil
 	case Withdraw:
-		t.Withdrawn, t.Failure = true, s.Failure
+		if t.Withdrawn, t.Failure = true, s.Failure; s.Failure != nil {
+			m.failed = m.failed.With(t.To)
+		}
 		if s.starved {
 			m.edit(t.To, func(n *Note) { n.starved = now })
 		}

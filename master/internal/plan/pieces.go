@@ -41,7 +41,7 @@ func (f *Facts) layers(buffer []piece) (copies, shards layer) {
 		bytes := int64(f.shardBytes(&e.Code))
 		for n, holder := range e.Code.Holders {
 			on := f.Server(holder)
-			all = append(all, piece{e.Code.ID, n, on, bytes, f.conditionOn(on, &e.Code, n)})
+			all = append(all, piece{e.Code.ID, n, on, bytes, f.standing(on, &e.Code, n)})
 		}
 		shards = layer{need: e.Code.Scheme.Data, pieces: all[len(copies.pieces):]}
 	}

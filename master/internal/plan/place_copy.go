@@ -94,6 +94,13 @@ func (f *Facts) candidates(w place.Wish) []*place.Server {
 // ErrNoSpace, topology.ErrNoFreeSlots or topology.ErrCannotPlace.
 func (f *Facts) placesForCopy(w place.Wish) ([]*place.Server, error) {
 	all, bytes := f.candidates(w), f.CopyBytes()
+	if slices.ContainsFunc(all, f.Memory.failed.Refuses) { // such a server comes last, even if it has a part of the copy
+		others := w
+		others.Only = func(s *place.Server) bool { return slices.Contains(all, s) && !f.Memory.failed.Refuses(s) }
+		if places, err := f.placesForCopy(others); err == nil {
+			return places, nil
+		}
+	}
 	var encoding space.Claim
 	if f.Flag.Encodes() {
 		encoding.Frees = bytes / 2 // no scheme has fewer than two data shards

@@ -62,7 +62,7 @@ func (f *SetFacts) isRedundant(position int) bool {
 	asked := v.Volume.Asked()
 	_, shards := v.layers(nil)
 	return disks >= asked.Copies()-1 && machines >= f.Machines.Survived(asked) &&
-		!slices.ContainsFunc(shards.pieces, func(p piece) bool { return p.state >= damaged })
+		!slices.ContainsFunc(shards.pieces, func(p piece) bool { return p.state != intact || p.on.Presence != place.Ready })
 }
 
 // standsAlone reports whether a data position needs nothing of its set any more.

@@ -171,6 +171,13 @@ func (f *SetFacts) isWhole(position int) bool {
 	return c == unlisted || c == intact && !hasGaps(f.Recorded(position))
 }
 
+// isAwaited reports whether a new leader still expects the report of a column. That raises no alarm, but the column is not known to be there.
+func (f *SetFacts) isAwaited(position int) bool {
+	return !f.isOrdinary(position) && f.condition(position) == unlisted
+}
+
+func (f *SetFacts) countIntact() int { return f.count(f.isWhole) - f.count(f.isAwaited) }
+
 // mayBeRead is false for a column on a disk that has failed. Its server still reports it, in case some of it can be saved.
 func (f *SetFacts) mayBeRead(position int) bool {
 	r, disks := f.Recorded(position), f.holder(position).Disks

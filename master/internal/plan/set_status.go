@@ -21,7 +21,7 @@ func (d *setDecision) explain() {
 		switch {
 		case d.IsDissolved() && (!c.Ordinary || d.volumeAt(position).Removed): // no read needs it
 		case d.isWhole(position):
-			d.Unchecked = d.Unchecked || d.isUnchecked(position)
+			d.Unchecked = d.Unchecked || d.isUnchecked(position) || d.isAwaited(position)
 		case c.Holder == "":
 			d.Missing++
 		default:
@@ -145,9 +145,10 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 
 // Describe returns a set as erasure.status shows it, without what is being done.
 func (f *SetFacts) Describe() client.ErasureSet {
-	s := client.ErasureSet{VolumeID: uint32(f.First), Volumes: len(f.Set.Columns), Intact: f.count(f.isWhole), Collection: f.Set.Collection,
+	s := client.ErasureSet{VolumeID: uint32(f.First), Volumes: len(f.Set.Columns), Intact: f.countIntact(), Collection: f.Set.Collection,
 		Size: f.storedBytes(), Scheme: f.Set.Scheme.String(), Replication: f.Set.Placement.String(), State: "closed", DissolveSeconds: f.dissolveSeconds()}
-	switch _, s.Margin = f.survives(); {
+	_, s.Margin = f.survives()
+	switch s.Margin = max(s.Margin-f.count(f.isAwaited), -1); {
 	case f.MustDissolve():
 		s.State = "dissolving"
 	case f.Set.State == state.Writable:

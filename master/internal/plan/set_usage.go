@@ -11,7 +11,7 @@ import (
 // Needs reports whether stripes may be lost if a column on a broken disk is given up.
 func (f *SetFacts) Needs(r *topology.Column) bool {
 	own, k := int(r.ID-r.Column.First), f.Set.Scheme.Data
-	if !f.isAt(r, own) || r.FileCount == 0 || f.count(f.isWhole) >= k {
+	if !f.isAt(r, own) || r.FileCount == 0 || f.countIntact() >= k {
 		return false
 	}
 	// A dead disk has to make way for the rebuild, even if that rebuild depends on a read-only disk.

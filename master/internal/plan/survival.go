@@ -28,13 +28,7 @@ func (f *Facts) survives() (machines, disks int) {
 	machines, disks = copies.margins(func(i int) bool { return copies.pieces[i].state == intact && f.Members[i].Code == 0 })
 	if shards.need > 0 {
 		memberMachines, memberDisks := copies.margins(func(i int) bool { return copies.pieces[i].state == intact })
-		shardMachines, shardDisks := shards.margins(func(i int) bool {
-			if shards.pieces[i].state != unlisted {
-				return shards.pieces[i].state == intact
-			}
-			last := f.listed(&f.Volume.Erasure.Code, i)
-			return last != nil && !last.Damaged
-		})
+		shardMachines, shardDisks := shards.margins(func(i int) bool { return shards.pieces[i].state == intact })
 		machines, disks = max(machines, min(memberMachines, shardMachines)), max(disks, min(memberDisks, shardDisks))
 	}
 	return machines, disks

@@ -61,12 +61,9 @@ func (c *Controller) survey() *plan.Cluster {
 		}
 		at := &place.Server{Name: state.ServerID(s.Name), Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, Presence: place.Ready, Up: true,
 			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, Slots: s.Max, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks}
-		taken[s.URL] = true
-		all[at.Name], at.Outdated = at, c.inventory.isOutdated(at.Name)
+		taken[s.URL], all[at.Name] = true, at
+		c.inventory.describe(at)
 		now.Depleted = now.Depleted || len(topology.BrokenDisks(s.Disks)) > 0
-		if s.Codes && !c.inventory.knows(at.Name) {
-			at.Presence = place.Unknown
-		}
 		if _, known := c.joined[at.Name]; !known && s.Machine != "" {
 			c.joined[at.Name] = now.Now
 		}

@@ -10,6 +10,7 @@ import (
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/internal/plan"
 	"weed/master/internal/term"
 	"weed/master/state"
@@ -33,9 +34,11 @@ type list struct {
 
 	hash           uint64
 	shards         []wire.Shard
-	bytes          int64 // of the shards
-	outdated       bool
-	doubts, pulled int // how often the list was outdated, and the value of doubts before the last pull
+	bytes          int64  // of the shards
+	outdated       bool   // it came from a release without wire.Shards.Feeds
+	incarnation    uint64 // of the server
+	counts         bool   // until the next list: the server has not come back with other shards, and no pull has failed
+	doubts, pulled int    // how often the list was outdated, and the value of doubts before the last pull
 }
 
 const pullsAtOnce = 32
@@ -58,12 +61,13 @@ func (inv *inventory) listOf(server state.ServerID) *list {
 }
 
 // hear takes in the hash of a heartbeat, and pulls the server's list in the background if that list has changed.
-func (inv *inventory) hear(server state.ServerID, hash uint64) {
+func (inv *inventory) hear(server state.ServerID, hash, incarnation uint64) {
 	inv.mu.Lock()
 	l := inv.listOf(server)
 	if l.hash != hash {
-		l.doubts++
+		l.doubts, l.counts = l.doubts+1, l.counts && l.incarnation == incarnation
 	}
+	l.incarnation = incarnation
 	current := l.pulled == l.doubts
 	inv.mu.Unlock()
 	if !current {
@@ -108,6 +112,9 @@ func (inv *inventory) pull(server state.ServerID) {
 			inv.term.Troubles.Note(&notListed, server, err, "server", inv.term.AddressOf(server))
 		}
 		if err != nil {
+			inv.mu.Lock()
+			l.counts = false
+			inv.mu.Unlock()
 			return
 		}
 		inv.changed(inv.replace(server, l, &got, doubts))
@@ -140,24 +147,18 @@ func (inv *inventory) replace(server state.ServerID, l *list, got *wire.Shards, 
 		id := blob.VolumeID(s.ID)
 		inv.byVolume[id], changed = append(slices.Clip(inv.byVolume[id]), plan.Shard{On: server, Shard: s}), append(changed, id)
 	}
-	l.hash, l.shards, l.outdated, l.pulled = got.Hash, got.Shards, !got.Feeds, doubts
+	l.hash, l.shards, l.outdated, l.pulled, l.counts = got.Hash, got.Shards, !got.Feeds, doubts, true
 	return changed
 }
 
-// knows reports whether the list of a server is current.
-func (inv *inventory) knows(server state.ServerID) bool {
+// describe adds what is known of its list to a server that is up.
+func (inv *inventory) describe(s *place.Server) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	l := inv.lists[server]
-	return l != nil && l.pulled == l.doubts
-}
-
-// isOutdated reports whether the last list of a server came from a release without wire.Shards.Feeds.
-func (inv *inventory) isOutdated(server state.ServerID) bool {
-	inv.mu.Lock()
-	defer inv.mu.Unlock()
-	l := inv.lists[server]
-	return l != nil && l.outdated
+	l := inv.listOf(s.Name)
+	if s.Outdated = l.outdated; s.Codes && l.pulled != l.doubts {
+		s.Presence, s.Unlisted = place.Unknown, !l.counts
+	}
 }
 
 // of returns the listed shards of a volume, also those on servers that are down. The caller may not change them.

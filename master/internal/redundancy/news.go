@@ -84,7 +84,7 @@ func isPlain(v *state.Volume) bool {
 // NoteHeartbeat takes in a heartbeat that the topology has accepted.
 func (c *Controller) NoteHeartbeat(hb *wire.Heartbeat) {
 	if !hb.Leaving && hb.Shards != 0 {
-		c.inventory.hear(state.ServerID(hb.URL), hb.Shards)
+		c.inventory.hear(state.ServerID(hb.URL), hb.Shards, hb.Incarnation)
 	}
 	policy, _ := c.term.ErasurePolicy()
 	// On a disk that is nearly full, an encoding can't wait for the sweep.

@@ -140,20 +140,22 @@ func (c *Controller) noteResult(u *unit, s *plan.Step, err error) {
 		}
 		return
 	}
-	if s.Need != nil {
+	if s.Work == wire.WorkBalance { // the column that was to move has to be rebuilt now
+		u.keepUntil = t.Now().Add(maxRest)
+	} else if s.Need != nil {
 		u.keepUntil = t.Now().Add(maxRepairRest)
 	}
 	most := maxRest
 	if u.outlook.Missing > 0 || s.Order.Step == wire.StepUse || u.isSet && s.Action != plan.TwinColumn && s.Action != plan.VerifyVolume {
 		most = maxRepairRest
 	}
-	r := u.rests[a].longer(t.Now(), t.Cfg.Pulse, most)
-	u.rests[a], u.failure[lane] = r, fmt.Sprintf("%s: %v", s.Doing, err)
+	r := u.rests[a].longer(t.Now(), t.Cfg.Pulse, most, fmt.Sprintf("%s: %v", s.Doing, err))
+	u.rests[a], u.failure[lane] = r, r.why
 	if v, ok := t.Machine.Volume(u.id); ok && v.Coding().Code.ID == 0 && s.Action == plan.Send {
 		// The next draft begins with another plan. It must wait too, or it would repeat all the work up to this step at once.
 		for _, member := range v.Members {
 			first := plan.Attempt{Action: plan.Send, Step: wire.StepPlan, Server: member}
-			u.rests[first] = rest{max(r.pause, u.rests[first].pause), r.until, r.failures}
+			u.rests[first] = rest{max(r.pause, u.rests[first].pause), r.until, r.failures, r.why}
 		}
 	}
 }

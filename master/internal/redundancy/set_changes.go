@@ -84,8 +84,9 @@ func (s *Sets) MoveColumn(set *state.Set, id blob.VolumeID, to state.ServerID) (
 	holder := f.Set.Columns[move.Number].Holder
 	p = Progress{VolumeID: id, From: f.Server(holder).Address, To: f.Server(to).Address, Of: f.ColumnBytes(), Doing: "moving it, and checking its stripes"}
 	switch u := s.c.find(setKey(set.First)); {
-	case holder != to && u.memory.Avoids(to), u.stuck(wire.WorkRepair) != "":
+	case holder != to && u.memory.Avoids(to) && u.failure[plan.OfColumns] != "", u.stuck(wire.WorkRepair) != "":
 		err = fmt.Errorf("%w: volume %d: %s", node.ErrRefused, id, cmp.Or(u.stuck(wire.WorkRepair), u.failure[plan.OfColumns]))
+		u.failure[plan.OfColumns] = "" // the operator may try again
 	case u.isBusy():
 	case holder == to:
 		p.Done = true

@@ -70,7 +70,7 @@ func (s *Sets) gatherVolumes(f *plan.SetFacts, view *state.View, data int) {
 func (s *Sets) forRehearsal(servers *plan.Cluster) []*plan.SetFacts {
 	sets := slices.Collect(s.all(servers))
 	for _, f := range sets {
-		f.Claims = nil
+		f.Claims, f.Memory = nil, s.c.peek(setKey(f.First)).memory
 	}
 	return sets
 }

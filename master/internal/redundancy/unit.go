@@ -74,12 +74,13 @@ type rest struct {
 	pause    time.Duration
 	until    time.Time
 	failures int // in a row
+	why      string
 }
 
 // longer returns the rest after one more failure.
-func (r rest) longer(now time.Time, least, most time.Duration) rest {
+func (r rest) longer(now time.Time, least, most time.Duration, why string) rest {
 	pause := min(max(2*r.pause, least), most)
-	return rest{pause, now.Add(pause), r.failures + 1}
+	return rest{pause, now.Add(pause), r.failures + 1, why}
 }
 
 func (u *unit) runs(action plan.Action) bool {
@@ -180,8 +181,8 @@ func (c *Controller) examine(servers *plan.Cluster, k key) *decision {
 		}
 	}
 	for _, s := range steps {
-		if u.rests[s.Attempt()].failures >= stuckFailures {
-			d.NoteFailing(s, u.failure[s.Action.Lane()]+". Check that server and its disk")
+		if r := u.rests[s.Attempt()]; r.failures >= stuckFailures {
+			d.NoteFailing(s, r.why+". Check that server and its disk")
 		}
 	}
 	if k.isSet {
