@@ -179,10 +179,11 @@ func TestSetOutlastsAFlappingDisk(t *testing.T) {
 	s := startStriped(t, 1, 8)
 	s.fill()
 	s.disks[0].answers(wire.PathVolumeReport, 500)
-	s.expect("copies after a failed put", s.stripes(wire.AssignStripes{Collection: "c", Failed: 1}).Set == nil)
+	s.expect("a narrow set after a failed put", s.stripes(wire.AssignStripes{Collection: "c", Failed: 1}).Set.Data == 5)
+	s.post("/vol/erasure/set?collection=c&policy=6%2B2").want(t, 200, "")
 	for round := range 2 {
 		s.pulses(stripedDelay+2, s.disks[1:]...)
-		s.expect("no narrower set", s.stripes(wire.AssignStripes{Collection: "c"}).Set == nil && s.overview().Unstriped != "")
+		s.expect("no narrower set than the operator has named", s.stripes(wire.AssignStripes{Collection: "c"}).Set == nil && s.overview().Unstriped != "")
 		s.wantMargin(1, wire.TroubleColumnMissing)
 		s.get("/dir/lookup?volumeId=1").want(t, 200, `"set"`)
 		s.get("/vol/status").want(t, 200, `"Away":[{"Id":1,`)

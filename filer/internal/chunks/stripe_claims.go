@@ -24,7 +24,7 @@ const (
 	copiesTime = 2 * time.Second
 	// recheckWait is how long such a placement waits for that response. A store without stripes must go on writing while its masters elect.
 	recheckWait = time.Second
-	// Writers wait for vacuums for so long, and ask in these intervals.
+	// Writers wait for so long for a set that the masters announce, and ask in these intervals.
 	vacuumWait, vacuumLook = 15 * time.Second, 200 * time.Millisecond
 )
 

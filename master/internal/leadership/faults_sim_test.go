@@ -130,6 +130,9 @@ func (s *simStore) drainUnderFaults() {
 	var down *simDisk
 	for range 24 {
 		s.Pass(time.Duration(1+rng.IntN(3)) * s.Cfg.Pulse)
+		if s.stripes {
+			s.Do(func() { s.putStripe(s.limit / 8) })
+		}
 		switch d, fault := s.disks[rng.IntN(len(s.disks))], rng.IntN(6); {
 		case fault == 0:
 			s.NextTerm()

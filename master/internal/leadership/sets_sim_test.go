@@ -136,8 +136,8 @@ func TestSetsAtRestAreNotDecidedInEachInterval(t *testing.T) {
 	const pulses = 60
 	before := s.leader.Redundancy.Summary().Decisions
 	s.Pass(pulses * s.Cfg.Pulse)
-	// An open set is examined in each interval.
-	if sets, decisions := s.Machine.View().SetCount(), s.leader.Redundancy.Summary().Decisions-before; sets < 10 || decisions > sets+2*pulses {
+	// Open sets and volumes are examined in each interval.
+	if sets, decisions := s.Machine.View().SetCount(), s.leader.Redundancy.Summary().Decisions-before; sets < 10 || decisions > sets*pulses/2 {
 		t.Errorf("%d decisions on %d sets", decisions, sets)
 	}
 }

@@ -57,6 +57,15 @@ func (r Rule) Before(scheme state.Scheme) []state.Scheme {
 	return schemes[:max(slices.Index(schemes, scheme), 0)]
 }
 
+// Narrowed returns a scheme, and then the schemes with the same parity and less data, as long as they take less space than the copies.
+func (r Rule) Narrowed(s state.Scheme) []state.Scheme {
+	schemes := []state.Scheme{s}
+	for s.Data--; s.Check() == nil && s.Shards() < s.Data*r.Asked.Copies(); s.Data-- {
+		schemes = append(schemes, s)
+	}
+	return schemes
+}
+
 // Possible returns the schemes of a policy that have enough parity, and for which the machines and so many servers suffice.
 func (r Rule) Possible(policy state.Policy, servers int) []state.Scheme {
 	return slices.DeleteFunc(r.Schemes(policy), func(s state.Scheme) bool {

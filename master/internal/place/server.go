@@ -33,6 +33,7 @@ type Server struct {
 	Columns          bool // it can hold columns
 	Outdated         bool // it lacks wire.Shards.Feeds
 	Unlisted         bool // while it is Unknown, it has no earlier list that still counts
+	Suspect          bool // it has just failed a put, or keeps failing to create columns. It gets no new set
 	Draining         bool
 	Paused           bool // its drain would be refused now
 	Replaced         bool // it is down, and another server has its address

@@ -50,10 +50,11 @@ func (c *Cluster) PolicyOf(v *state.Volume) (p state.Policy, recorded bool) {
 	if wish := v.Coding().Wish; wish.Mode != state.Inherit {
 		return wish, true
 	}
-	return c.policyIn(v.Collection)
+	return c.PolicyIn(v.Collection)
 }
 
-func (c *Cluster) policyIn(collection string) (p state.Policy, recorded bool) {
+// PolicyIn is PolicyOf for a collection.
+func (c *Cluster) PolicyIn(collection string) (p state.Policy, recorded bool) {
 	if p, ok := c.Policies[collection]; ok {
 		return p, true
 	}

@@ -124,7 +124,9 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 			f.countSurvival(survival)
 		}
 	}
+	var records []*state.Set
 	for f := range sets {
+		records = append(records, f.Set)
 		stored.countSet(f)
 		if now.countSet(f); damaged.lost != "" {
 			damaged.countSet(f)
@@ -136,6 +138,13 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 	}
 	if c.Blind {
 		return survival, nil
+	}
+	if records != nil { // the store writes stripes, and those take narrow schemes before the encoder takes any other
+		var layouts []space.Layout
+		for _, scheme := range (SetWish{Placement: c.Default}).Schemes(c, slices.Values(records)) {
+			layouts = append(layouts, c.Rule(c.Default).Layout(scheme))
+		}
+		now.layouts, damaged.layouts = slices.Concat(layouts, now.layouts), slices.Concat(layouts, damaged.layouts)
 	}
 	forecast := now.forecast()
 	s := &wire.Space{UsableBytes: uint64(max(forecast.InPlace, 0)), BalancedBytes: uint64(max(forecast.Balanced, 0)), Stored: &stored.Stored}

@@ -143,7 +143,7 @@ func (d *setDecision) tend() {
 	d.dissolve()
 	breaks, recorded := d.breaksPolicy()
 	// Gateways have reserved keys in an open set, so only its closing ends their stripes at once.
-	closes := d.dissolves || breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0
+	closes := d.dissolves || breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0 || d.isOutdone()
 	for position := range d.Set.Columns {
 		closes = !d.taken(position) && d.replace(position) || closes || d.holder(position).Draining
 	}

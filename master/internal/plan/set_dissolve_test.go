@@ -87,7 +87,7 @@ func TestColumnsOfADissolvedSetAreDeletedOnlyIfAllGuardsHold(t *testing.T) {
 func TestForgottenDiskCountsForNoFirstScheme(t *testing.T) {
 	c := closedSet(8).Cluster
 	c.Default, c.Servers[0].Disks = blob.Placement{Servers: 2}, []wire.Disk{{Use: wire.DiskForgotten}}
-	s, err := SetWish{Placement: c.Default}.NewSet(c, slices.Values([]*state.Set{}), nil)
+	s, err := newSet(SetWish{Placement: c.Default}, c, nil)
 	if err != nil || s.Scheme.Data != 4 || c.FinalScheme().Data != 4 {
 		t.Errorf("%+v, %s: %v", s, c.FinalScheme(), err)
 	}

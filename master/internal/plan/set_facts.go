@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"time"
 
@@ -18,10 +19,11 @@ import (
 type SetFacts struct {
 	*Cluster
 	First   blob.VolumeID
-	Set     *state.Set        // nil if there is no record
-	Taken   bool              // there is no record, and the volume ids are or were in use
-	Removed []uint64          // the random ids of the reported sets whose records were removed
-	Reports []topology.Column // of servers that are up
+	Set     *state.Set           // nil if there is no record
+	Taken   bool                 // there is no record, and the volume ids are or were in use
+	Removed []uint64             // the random ids of the reported sets whose records were removed
+	Reports []topology.Column    // of servers that are up
+	All     iter.Seq[*state.Set] // the records of all sets
 	Memory  Memory
 	Claims  space.Claims // of all running jobs
 	// Volumes has the data positions whose ids have an ordinary volume or ordinary copies, or have had a volume.

@@ -24,7 +24,7 @@ func (f *SetFacts) request() *place.Request {
 }
 
 func (f *SetFacts) policy() state.Policy {
-	policy, _ := f.policyIn(f.Set.Collection)
+	policy, _ := f.PolicyIn(f.Set.Collection)
 	return policy
 }
 

@@ -32,7 +32,7 @@ func PlaceRestore(f *SetFacts, asked *wire.SetRestore) wire.RestoredSet {
 func placeSaved(f *SetFacts, asked *wire.SetRestore) (places []wire.ColumnPlace) {
 	r := f.Rule(blob.PlacementFromByte(asked.Column.Replication)).Request("", nil)
 	scheme := state.Scheme{Data: int(asked.Column.Data), Parity: int(asked.Column.Parity)}
-	if policy, _ := f.policyIn(asked.Collection); policy.Mode == state.Copies || r.Outgrown(scheme) {
+	if policy, _ := f.PolicyIn(asked.Collection); policy.Mode == state.Copies || r.Outgrown(scheme) {
 		return nil
 	}
 	holders := r.SpreadAnywhere(scheme, func(s *place.Server) bool {

@@ -154,7 +154,7 @@ func (w *setSim) kept(s *simStripe) (n int) {
 
 // recorded counts the recorded columns and volumes in which a stripe is intact.
 func (w *setSim) recorded(s *simStripe) (n int) {
-	for position := range w.scheme.Data {
+	for position := range s.set.Scheme.Data {
 		if w.isInVolume(s, s.set.VolumeID(position)) {
 			n++
 		}

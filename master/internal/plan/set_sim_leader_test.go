@@ -84,6 +84,8 @@ func (w *setSim) survey() *Cluster {
 	c := &Cluster{Now: w.now, Pulse: time.Second, Flag: state.Policy{Mode: state.Named, Scheme: w.scheme}, Map: place.Map{SizeLimitBytes: 12}, Blind: w.now.Equal(w.began)}
 	if w.wantsCopies {
 		c.Flag = state.Policy{Mode: state.Copies}
+	} else if w.narrows {
+		c.Flag = state.Policy{Mode: state.Auto}
 	}
 	all := map[state.ServerID]*place.Server{}
 	for _, h := range w.holders {
@@ -102,7 +104,7 @@ func (w *setSim) survey() *Cluster {
 func (w *setSim) facts(c *Cluster, first blob.VolumeID) *SetFacts {
 	view := w.machine.View()
 	f := &SetFacts{Cluster: c, First: first, Set: view.SetOf(first), Taken: w.isRemoved(first), Reports: w.tree.Columns(first), Memory: w.memory[first]}
-	f.Volumes = w.volumeFacts(c, first)
+	f.Volumes, f.All = w.volumeFacts(c, first), view.Sets()
 	if f.Set != nil { // no id is given out twice here, so the operator accepts each guess
 		f.Memory.GivenUp = []uint64{f.Set.ID}
 	} else if f.Taken && len(f.Reports) > 0 {
@@ -130,7 +132,7 @@ func (w *setSim) propose(command state.Command[*state.Set], on *state.Set) *stat
 func (w *setSim) assign() {
 	c := w.survey()
 	wish := SetWish{Placement: blob.Placement{Servers: uint8(w.scheme.Parity)}}
-	if w.reshapes && !w.wantsCopies && !c.Blind && w.reopen(c, wish) {
+	if (w.reshapes || w.narrows) && !w.wantsCopies && !c.Blind && w.reopen(c, wish) {
 		return
 	}
 	for set := range w.machine.View().OpenSets("") {
@@ -139,11 +141,15 @@ func (w *setSim) assign() {
 			return
 		}
 	}
-	set, err := wish.NewSet(c, w.machine.View().Sets(), nil)
+	opening, err := wish.NewSet(c, w.machine.View().Sets(), nil, 0)
 	if err != nil || w.machine.View().SetCount() > 2 {
 		return
 	}
+	set := opening.Fresh
 	set.ID, set.First = w.rng.Uint64()|1, w.machine.LastVolumeID()+1
+	if w.schemes[set.First] = set.Scheme; len(opening.Reopens) > 1 {
+		w.seen["narrow set"]++
+	}
 	set, w.firsts = w.propose(state.PutSet(set), set), append(w.firsts, set.First)
 	for position, at := range set.Columns {
 		if w.rng.IntN(40) == 0 {

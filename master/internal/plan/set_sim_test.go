@@ -39,6 +39,8 @@ type setSim struct {
 	rng                   *rand.Rand
 	bug                   setBug
 	scheme                state.Scheme
+	narrows               bool                           // the masters choose the number of data columns
+	schemes               map[blob.VolumeID]state.Scheme // of all sets that have ever existed
 	now                   time.Time
 	calm                  bool // nothing fails any more
 	reshapes, wantsCopies bool // sets are reopened and dissolved in this history; they dissolve now
@@ -64,7 +66,7 @@ func newSetSim(seed uint64, bug setBug, seen map[string]int) *setSim {
 	for i := range w.scheme.Shards() + w.rng.IntN(3) {
 		w.holders = append(w.holders, &simHolder{name: simName(i), life: 1, disk: simDisk{}})
 	}
-	w.reshapes = seed%2 == 1
+	w.reshapes, w.narrows, w.schemes = seed%2 == 1, seed%8/2 == 2, map[blob.VolumeID]state.Scheme{}
 	w.elect()
 	return w
 }
@@ -130,7 +132,7 @@ func (w *setSim) event() {
 		w.wantsCopies = !w.wantsCopies
 	case n < 3 && w.wantsCopies:
 		w.loseRecords()
-	case n < 15 && w.reshapes:
+	case n < 15 && (w.reshapes || w.narrows):
 		w.tendVolumes(anyOf(w, w.holders))
 	case n < 220:
 		w.meanwhile()
@@ -170,11 +172,11 @@ func (w *setSim) harm() {
 		}
 	}
 	tooFew := func(s *simStripe) bool {
-		return s.refused == 0 && min(w.kept(s), w.recorded(s))+len(s.unsent) < w.scheme.Data
+		return s.refused == 0 && min(w.kept(s), w.recorded(s))+len(s.unsent) < s.set.Scheme.Data
 	}
 	tooNarrow := func(first blob.VolumeID) bool {
 		f := &SetFacts{Set: w.machine.View().SetOf(first)}
-		return !w.isRemoved(first) && !w.hasDissolved(first) && (f.Set == nil || w.scheme.Data > f.count(func(i int) bool {
+		return !w.isRemoved(first) && !w.hasDissolved(first) && (f.Set == nil || f.Set.Scheme.Data > f.count(func(i int) bool {
 			c := w.holder(f.Set.Columns[i].Holder).disk[f.Set.VolumeID(i)]
 			return f.isOrdinary(i) || c != nil && c.Epoch == f.Set.Columns[i].Epoch
 		}))
@@ -192,12 +194,12 @@ func (w *setSim) safely(do func()) {
 	}
 	do()
 	for _, s := range w.rows {
-		for position := range w.scheme.Data {
+		for position := range s.set.Scheme.Data {
 			if v, ok := w.machine.Volume(s.set.VolumeID(position)); ok && (!w.isInVolume(s, v.ID) || len(v.Members) <= w.scheme.Parity) {
 				w.failf("the volume %d on %s lacks the stripe %d, or has too few members", v.ID, v.Members, s.key)
 			}
 		}
-		if n := w.kept(s); !w.hasDissolved(s.set.First) && (n < max(before[s], w.scheme.Data) || w.isRemoved(s.set.First)) {
+		if n := w.kept(s); !w.hasDissolved(s.set.First) && (n < max(before[s], s.set.Scheme.Data) || w.isRemoved(s.set.First)) {
 			w.failf("the stripe %d had %d fragments, and has %d, or its set is deleted", s.key, before[s], n)
 		}
 	}
@@ -233,11 +235,14 @@ func (w *setSim) settle() {
 		}
 	}
 	for _, s := range w.rows {
-		if n := w.recorded(s); n < w.scheme.Shards() && (n < w.scheme.Data || !w.hasDissolved(s.set.First)) {
+		if n := w.recorded(s); n < s.set.Scheme.Shards() && (n < s.set.Scheme.Data || !w.hasDissolved(s.set.First)) {
 			w.failf("all seems well, but the stripe %d has only %d fragments", s.key, n)
 		}
 	}
-	spare := -w.machine.View().SetCount() * w.scheme.Shards()
+	spare := 0
+	for set := range w.machine.View().Sets() {
+		spare -= len(set.Columns)
+	}
 	for _, h := range w.holders {
 		for _, c := range h.disk {
 			if !c.isOrdinary() {
@@ -275,7 +280,7 @@ func TestSetSimulator(t *testing.T) {
 	})
 	wanted := []string{"write", "close", "rebuild", "complete", "discard", "removal", "lost records"}
 	if thin.Stride == 1 { // these are rarer
-		wanted = append(wanted, "reopen", "dissolved set")
+		wanted = append(wanted, "reopen", "narrow set", "dissolved set")
 	}
 	for _, what := range wanted {
 		if ranDefault && seen[what] == 0 {
@@ -287,7 +292,7 @@ func TestSetSimulator(t *testing.T) {
 
 func TestSetSimulatorFindsPlantedBugs(t *testing.T) {
 	thin.Omit(t)
-	firstSeeds := map[setBug]uint64{formersGoUncompared: 336, putsIgnoreFences: 53, twinsSkipKeys: 255, copiesGoUncounted: 377} // where a rare bug was last found. That only saves time
+	firstSeeds := map[setBug]uint64{formersGoUncompared: 336, putsIgnoreFences: 53, twinsSkipKeys: 255, copiesGoUncounted: 833} // where a rare bug was last found. That only saves time
 	for _, bug := range []setBug{quorumIsEnough, keysAreOverwritten, rowsShareAStripe, fragmentsMatchByOffset, repairDeletesSkippedKeys,
 		computedBytesGoUnverified, ordinaryRequestsPass, putsIgnoreFences, silentSourcesSeemEmpty, formersGoUncompared, returnsGoUnnoticed,
 		twinsSkipKeys, copiesGoUncounted} {

@@ -27,7 +27,7 @@ func (w *setSim) copiesOf(v *state.Volume) (all []*simColumn) {
 
 func (w *setSim) volumeFacts(c *Cluster, first blob.VolumeID) map[int]*Facts {
 	all := map[int]*Facts{}
-	for position := range w.scheme.Data {
+	for position := range w.schemes[first].Data {
 		f := &Facts{Cluster: c, ID: first + blob.VolumeID(position)}
 		f.Volume, _ = w.machine.Volume(f.ID)
 		for _, h := range w.holders {
@@ -124,12 +124,12 @@ func (w *setSim) checkDissolved(set *state.Set) {
 }
 
 func (w *setSim) isRemoved(first blob.VolumeID) bool {
-	return w.machine.View().Removed(first + blob.VolumeID(w.scheme.Data))
+	return w.machine.View().Removed(first + blob.VolumeID(w.schemes[first].Data))
 }
 
 // hasDissolved reports whether a set has no record, and all its data columns have ordinary copies.
 func (w *setSim) hasDissolved(first blob.VolumeID) bool {
-	for position := range blob.VolumeID(w.scheme.Data) {
+	for position := range blob.VolumeID(w.schemes[first].Data) {
 		if !slices.ContainsFunc(w.holders, func(h *simHolder) bool { return h.disk[first+position].isOrdinary() }) {
 			return false
 		}
@@ -139,9 +139,11 @@ func (w *setSim) hasDissolved(first blob.VolumeID) bool {
 
 // reopen opens a closed set instead of a new set. The leader may fail half-way.
 func (w *setSim) reopen(c *Cluster, wish SetWish) bool {
+	opening, _ := wish.NewSet(c, w.machine.View().Sets(), nil, 0)
 	for set := range w.machine.View().Sets() {
-		s := w.facts(c, set.First).Reopening(wish, w.scheme)
-		if s == nil || slices.ContainsFunc(w.running, func(other *simSetStep) bool { return other.facts.First == set.First }) {
+		rank := slices.Index(opening.Reopens, set.Scheme)
+		s := w.facts(c, set.First).Reopening(wish, set.Scheme, rank > 0)
+		if s == nil || rank < 0 && w.narrows || slices.ContainsFunc(w.running, func(other *simSetStep) bool { return other.facts.First == set.First }) {
 			continue
 		}
 		for _, o := range s.Orders {

@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"errors"
 	"slices"
 	"testing"
 
@@ -29,6 +28,7 @@ func closedSet(servers int) *SetFacts {
 		}
 	}
 	f.SetServers(all)
+	f.All = slices.Values([]*state.Set{f.Set})
 	return f
 }
 
@@ -138,30 +138,25 @@ func TestNewSetsUseIdleDisksAndAreFew(t *testing.T) {
 	c, w := closedSet(16).Cluster, SetWish{Placement: blob.Placement{Servers: 2}}
 	var sets []*state.Set
 	for range 9 {
-		if s, err := w.NewSet(c, slices.Values(sets), nil); err == nil {
+		if s, err := newSet(w, c, sets); err == nil {
 			sets = append(sets, s)
 		}
 	}
 	if len(sets) != 5 || slices.ContainsFunc(sets[0].Holders(), func(name state.ServerID) bool { return slices.Contains(sets[1].Holders(), name) }) {
 		t.Errorf("%d sets, the first on %s and %s", len(sets), sets[0].Holders(), sets[1].Holders())
 	}
-	c = closedSet(7).Cluster
-	c.Depleted = true
-	if s, err := w.NewSet(c, slices.Values(sets[:1]), nil); err == nil || errors.Is(err, ErrNoStripes) {
-		t.Errorf("a narrower set in an outage: %+v, %v", s, err)
-	}
 }
 
 func TestReplacedDiskDoesNotWidenNewSets(t *testing.T) {
 	w := SetWish{Placement: blob.Placement{Servers: 2}}
-	first, err := w.NewSet(closedSet(6).Cluster, slices.Values([]*state.Set{}), nil)
+	first, err := newSet(w, closedSet(6).Cluster, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for presence, want := range map[place.Presence]int{place.Gone: 4, place.Away: 4, place.Ready: 6} {
 		c := closedSet(8).Cluster
 		c.Servers[0].Presence, c.Depleted = presence, presence != place.Ready
-		if s, err := w.NewSet(c, slices.Values([]*state.Set{first}), nil); err != nil || s.Scheme.Data != want {
+		if s, err := newSet(w, c, []*state.Set{first}); err != nil || s.Scheme.Data != want {
 			t.Errorf("the eighth disk has the presence %d: %+v, %v", presence, s, err)
 		}
 	}

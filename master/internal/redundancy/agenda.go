@@ -142,7 +142,7 @@ func (c *Controller) noteServers(servers *plan.Cluster, view *state.View) (all b
 	return all || servers.Growing != a.last.Growing
 }
 
-// reviewAll has the next sweeps examine all volumes. A set stands for many volumes, so the sets need no sweep.
+// reviewAll has the next sweeps examine all volumes. A set stands for many volumes, so all sets are examined at once.
 func (c *Controller) reviewAll(view *state.View) {
 	a := &c.agenda
 	a.thorough = view.VolumeCount()
@@ -157,6 +157,11 @@ func (c *Controller) sweep(servers *plan.Cluster, view *state.View) {
 	a := &c.agenda
 	if a.pulses++; a.pulses%thoroughPulses == 0 {
 		c.reviewAll(view)
+	}
+	for set := range view.Sets() {
+		if set.State != state.ReadOnly { // a wider set may have the space now
+			a.stale[setKey(set.First)] = true
+		}
 	}
 	left, from := sweepVolumes, a.cursor
 	a.cursor = 0

@@ -63,7 +63,7 @@ func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissi
 	c.Freeing.now, c.Drains.c, c.balancer.c = t.Now, c, c
 	c.Drains.share = t.LastDrain.Lead()
 	c.Sets = Sets{c: c, opening: keys{}, begun: keys{}, twinned: keys{}}
-	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}}
+	c.Openings = Openings{sets: &c.Sets, failures: map[plan.SetWish]*setFailure{}, refusals: map[state.ServerID]rest{}}
 	c.Openings.creations.Jobs, c.Openings.refreshes.Jobs, c.Openings.probes.Jobs = &t.Jobs, &t.Jobs, &t.Jobs
 	c.inventory = newInventory(t, func(ids []blob.VolumeID) { c.touch(ids...) })
 	return c

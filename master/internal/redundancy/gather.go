@@ -60,7 +60,8 @@ func (c *Controller) survey() *plan.Cluster {
 			return
 		}
 		at := &place.Server{Name: state.ServerID(s.Name), Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack, Presence: place.Ready, Up: true,
-			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, Slots: s.Max, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks}
+			Codes: s.Codes, Columns: s.Columns, Machine: s.Machine, Slots: s.Max, FreeSlots: s.Free, Free: t.FreeOf(s.Disks), Disks: s.Disks,
+			Suspect: c.Openings.avoids(state.ServerID(s.Name))}
 		taken[s.URL], all[at.Name] = true, at
 		c.inventory.describe(at)
 		now.Depleted = now.Depleted || len(topology.BrokenDisks(s.Disks)) > 0

@@ -4,23 +4,27 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"weed/internal/blob"
-	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
-	"weed/master/internal/node"
+	"weed/master/internal/place"
 	"weed/master/internal/plan"
 	"weed/master/state"
 )
 
 const (
-	// A writer waits so long for a new set, and for the report of a server that has failed a put. Then it stores copies.
-	creationWait, suspectWait = 2 * time.Second, 300 * time.Millisecond
+	// A request waits so long for a new set, and for the report of a server that has failed a put.
+	creationWait, suspectWait = 800 * time.Millisecond, 300 * time.Millisecond
+	// slowestReport is for how long writers ask again while that report is due. Each full set fails a put, and must not lead to a narrow set.
+	slowestReport = time.Second
+	// slowestCreation is for how long writers ask again for a set that is being created. Their copies would only keep its disks busy.
+	slowestCreation = 8 * time.Second
+	// joinWait is how long a new set waits for further disks after one has joined. A disk that comes later costs only a small narrow set.
+	joinWait = 2 * time.Second
 	// fallbackPulses is for how many heartbeat intervals status tells that a writer has found no set.
 	fallbackPulses = 12
 	maxWishes      = 1024 // whose failures are remembered
@@ -32,18 +36,21 @@ type Openings struct {
 	creations async.Flights[plan.SetWish]
 	refreshes async.Flights[plan.SetWish]
 	probes    async.Flights[state.ServerID]
-	suspects  sync.Map // the names of the servers that have failed a put, until they report
+	suspects  sync.Map // the servers that have failed a put, until they report. Each has the time from which new sets leave it out
+	began     sync.Map // when each running creation has begun, by wish
 	failing   failedPuts
 
 	mu       sync.Mutex
 	turn     int
 	failures map[plan.SetWish]*setFailure
+	refusals map[state.ServerID]rest // of the servers that have failed to create their last columns
 }
 
 // A setFailure says why no set was created.
 type setFailure struct {
 	err error
 	rest
+	early    bool      // it was too early to tell, so a writer without a set need not pause
 	fellBack time.Time // when a writer has last got no set
 }
 
@@ -60,13 +67,17 @@ func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) (_ *state.Set, lat
 			o.failing.note(holder, t.Now())
 		}
 	}
-	if !enough && !o.pauses(w) {
+	if !enough && o.awaitsDisks(w) {
+		later = true
+	} else if !enough && !o.pauses(w, len(sets) == 0) {
 		if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
 			o.await(creation, creationWait)
+			began, running := o.began.Load(w)
+			later = running && t.Now().Sub(began.(time.Time)) < slowestCreation
 			sets, _ = o.assignable(w)
 		}
 	}
-	later = len(sets) == 0 && o.awaitsVacuums(w)
+	later = len(sets) == 0 && (later || o.awaitsDisks(w) || o.awaitsVacuums(w))
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	failure := cmp.Or(o.failures[w], &setFailure{})
@@ -110,7 +121,7 @@ func (o *Openings) awaitsVacuums(w plan.SetWish) bool {
 		return false
 	}
 	before := o.sets.c.look().AwaitsVacuums()
-	_, err := o.place(w, 0)
+	_, err := o.place(w, 0, 0)
 	return err == nil || !errors.Is(err, plan.ErrNoStripes) && (before || o.sets.c.look().AwaitsVacuums()) // a report may come in between
 }
 
@@ -123,10 +134,10 @@ func (o *Openings) await(work *async.Flight, most time.Duration) {
 func (o *Openings) probe(name state.ServerID) *async.Flight {
 	c := o.sets.c
 	return o.probes.Start(name, func() error {
-		o.suspects.Store(name, nil)
+		o.suspects.Store(name, c.term.Now().Add(slowestReport))
 		defer o.suspects.Delete(name)
 		for tick := async.NewTicker(c.term.Clock, suspectWait); c.term.Tree.Serves(string(name)) && !c.askForReports([]state.ServerID{name}); {
-			if !tick.Next(c.term.Ctx) {
+			if o.suspects.Store(name, time.Time{}); !tick.Next(c.term.Ctx) {
 				break
 			}
 		}
@@ -139,23 +150,53 @@ func (o *Openings) isSuspect(name state.ServerID) bool {
 	return is
 }
 
-func (o *Openings) assignable(w plan.SetWish) (sets []*state.Set, enough bool) {
-	servers := sync.OnceValue(o.sets.c.look)
-	for set := range o.sets.c.term.Machine.View().OpenSets(w.Collection) {
-		if set.Placement != w.Placement || slices.ContainsFunc(set.Holders(), o.isSuspect) {
-			continue
-		}
-		if f := o.sets.gather(servers(), set.First); f.Set != nil && f.Assignable() {
-			sets = append(sets, f.Set)
-		}
-	}
-	return sets, len(sets) > 0 && len(sets) >= plan.WantedSets(servers(), sets[0].Scheme)
-}
-
-func (o *Openings) pauses(w plan.SetWish) bool {
+// avoids reports whether a server is left out of new sets.
+func (o *Openings) avoids(name state.ServerID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.failures[w] != nil && o.failures[w].until.After(o.sets.c.term.Now())
+	r, now := o.refusals[name], o.sets.c.term.Now()
+	from, suspect := o.suspects.Load(name)
+	return suspect && !from.(time.Time).After(now) || r.failures > 1 && r.until.After(now)
+}
+
+// awaitsDisks reports whether a set is only a matter of moments, because a suspect or the disks of a new machine are about to report.
+func (o *Openings) awaitsDisks(w plan.SetWish) bool {
+	servers := o.look()
+	policy, _ := servers.PolicyIn(w.Collection)
+	due := slices.ContainsFunc(servers.Servers, func(s *place.Server) bool { return s.Up && !s.Suspect && o.isSuspect(s.Name) })
+	return (due || servers.Growing) && policy.Encodes() && !servers.NoStripes
+}
+
+// look is Controller.look with shorter waits for reports, because writers are waiting. A set that is too narrow is soon closed.
+func (o *Openings) look() *plan.Cluster {
+	c, t := o.sets.c, o.sets.c.term
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	servers := c.survey()
+	servers.Blind = servers.CatchingUp || c.recovery.Waits() || servers.Warming && t.Tree.Unheard() > 0
+	servers.Growing = servers.Warming && !t.FirstReportsEnd.IsZero() && len(c.joined) == 0 // servers without machines are not timed
+	for _, at := range c.joined {
+		servers.Growing = servers.Growing || servers.Now.Sub(at) < min(joinWait, growthPulses*t.Cfg.Pulse)
+	}
+	return servers
+}
+
+func (o *Openings) assignable(w plan.SetWish) (sets []*state.Set, enough bool) {
+	var open []*plan.SetFacts
+	servers := sync.OnceValue(o.sets.c.look)
+	for set := range o.sets.c.term.Machine.View().OpenSets(w.Collection) {
+		if set.Placement == w.Placement && !slices.ContainsFunc(set.Holders(), o.isSuspect) {
+			open = append(open, o.sets.gather(servers(), set.First))
+		}
+	}
+	return plan.Assign(open)
+}
+
+func (o *Openings) pauses(w plan.SetWish, needed bool) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	f := o.failures[w]
+	return f != nil && f.until.After(o.sets.c.term.Now()) && !(needed && f.early)
 }
 
 // Fallback says why writers have lately stored copies although they should store stripes, or "".
@@ -176,105 +217,37 @@ func (o *Openings) Fallback() (why string) {
 		if sets, _ := o.assignable(w); len(sets) > 0 {
 			continue
 		}
-		if _, err := o.place(w, 0); err != nil && !errors.Is(err, plan.ErrNoStripes) || err == nil && errors.Is(failure, errNotCreated) {
-			why = max(why, cmp.Or(err, failure).Error())
+		if _, err := o.place(w, 0, 0); err != nil && !errors.Is(err, plan.ErrNoStripes) || err == nil && errors.Is(failure, errNotCreated) {
+			why = max(why, cmp.Or(err, failure).Error()+o.refusal())
 		}
 	}
 	return why
 }
 
-// place leaves a slot on each server for each of some other sets that are being created.
-func (o *Openings) place(w plan.SetWish, others int) (*state.Set, error) {
-	t, servers := o.sets.c.term, o.sets.c.look()
-	for _, s := range servers.Servers {
-		s.Columns, s.FreeSlots = s.Columns && !o.isSuspect(s.Name), s.FreeSlots-others
-	}
-	return w.NewSet(servers, t.Machine.View().Sets(), t.Ledger.Sum())
-}
-
-var (
-	errNotCreated = errors.New("their volumes can't be created")
-	setNotCreated = outage.Kind{Began: "the volumes for the stripes of large objects can't be created"}
-)
-
-// grow reopens or creates another set if a wish needs one. A creation that fails uses up ids, so it pauses for longer each time.
-func (o *Openings) grow(w plan.SetWish) error {
+// refusal returns a sentence about a server that is avoided for its failures, or "".
+func (o *Openings) refusal() (why string) {
 	t := o.sets.c.term
-	if _, enough := o.assignable(w); enough {
-		return nil
-	}
-	set, err := o.place(w, o.creations.Len()-1)
-	if o.reopen(w, set, err) {
-		err = nil
-	} else if err == nil {
-		if err = o.create(set); err != nil {
-			err = fmt.Errorf("%w: %w", errNotCreated, err)
-		}
-		t.Troubles.Note(&setNotCreated, w, err, "collection", w.Collection)
-	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	f, pause := cmp.Or(o.failures[w], &setFailure{}), t.Cfg.Pulse/10
-	if set != nil {
-		f.pause = min(max(2*f.pause, t.Cfg.Pulse), maxRest)
-		pause = f.pause
-	}
-	maps.DeleteFunc(o.failures, func(other plan.SetWish, _ *setFailure) bool { return other == w || len(o.failures) >= maxWishes })
-	if err != nil {
-		f.err, f.until, o.failures[w] = err, t.Now().Add(pause), f
-	}
-	return err
-}
-
-// create records a set before any server gets a command, and opens it when all its columns are reported. The rounds of this leader, or of the
-// next, delete a set that is left in between.
-func (o *Openings) create(set *state.Set) error {
-	c, t := o.sets.c, o.sets.c.term
-	if err := cmp.Or(o.sets.mastersKnow(), c.recovery.StayClear()); err != nil {
-		return err
-	}
-	ids, err := node.Propose(t.Ctx, t.Store, state.AllocateVolumeIDs(uint32(len(set.Columns))))
-	if err != nil {
-		return err
-	}
-	set.ID, set.First = max(t.Random(), 1), ids.First
-	o.claim(ids.First, true)
-	defer o.claim(ids.First, false)
-	if set, err = o.sets.write(set); err != nil {
-		return err
-	}
-	errs := make([]error, len(set.Columns))
-	async.Each(t.Clock, len(errs), func(i int) {
-		order := wire.CreateVolume{ID: uint32(set.VolumeID(i)), Collection: set.Collection, Replication: blob.Placement{}.String(),
-			Column: node.ColumnOf(set, 1, wire.ColumnOpen)}
-		var info wire.VolumeInfo
-		if errs[i] = t.CreateCopy(string(set.Columns[i].Holder), order, &info); errs[i] == nil && info.Column != order.Column {
-			errs[i] = fmt.Errorf("the volume server %s is too old for stripes: upgrade it", t.AddressOf(set.Columns[i].Holder))
+	for name, r := range o.refusals {
+		if r.failures > 1 && r.until.After(t.Now()) {
+			why = max(why, fmt.Sprintf(". %s can't create volumes: %s", t.AddressOf(name), r.why))
 		}
-	})
-	if err := cmp.Or(errs...); err != nil {
-		return err
 	}
-	c.askForReports(set.Holders())
-	opened := (&plan.SetFacts{Set: set, Reports: t.Tree.Columns(set.First)}).Opened()
-	if opened == nil {
-		return errors.New("a volume server does not report its new volume")
-	}
-	if _, err = o.sets.write(opened); err == nil {
-		t.Metrics.Grown.Add(float64(ids.Len()))
-	}
-	return err
+	return why
 }
 
-// claim keeps the rounds away from a set while it is created.
-func (o *Openings) claim(first blob.VolumeID, on bool) {
-	o.sets.c.mu.Lock()
-	defer o.sets.c.mu.Unlock()
-	o.sets.opening.put(setKey(first), on)
-	o.sets.c.news.add(setKey, first)
+// place is plan.SetWish.NewSet. It leaves a slot on each server for each of some other sets that are being created.
+func (o *Openings) place(w plan.SetWish, others, data int) (plan.Opening, error) {
+	t, servers := o.sets.c.term, o.look()
+	for _, s := range servers.Servers {
+		s.FreeSlots -= others
+	}
+	return w.NewSet(servers, t.Machine.View().Sets(), t.Ledger.Sum(), data)
 }
 
 // AwaitUpgrade reports whether only the format of a metadata store keeps its large objects from being stripes.
 func (o *Openings) AwaitUpgrade(stores []wire.StoreStatus) bool {
-	return slices.ContainsFunc(stores, func(s wire.StoreStatus) bool { return s.BeforeStripes }) && plan.WantsStripes(o.sets.c.look())
+	return slices.ContainsFunc(stores, func(s wire.StoreStatus) bool { return s.BeforeStripes }) &&
+		plan.WantsStripes(o.sets.c.look(), o.sets.c.term.Machine.View().Sets())
 }

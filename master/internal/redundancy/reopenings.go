@@ -2,8 +2,7 @@ package redundancy
 
 import (
 	"cmp"
-	"errors"
-	"slices"
+	"sync"
 
 	"weed/internal/task/outage"
 	"weed/master/internal/async"
@@ -13,24 +12,20 @@ import (
 
 var setNotReopened = outage.Kind{Began: "volumes with the stripes of large objects can't be opened again"}
 
-// reopen opens a closed set that has shrunk, and reports whether it has done so. fresh and placeErr are the results of place.
-func (o *Openings) reopen(w plan.SetWish, fresh *state.Set, placeErr error) bool {
-	var wanted plan.NoDisksError
-	if fresh != nil {
-		wanted.Scheme = fresh.Scheme
-	} else if !errors.As(placeErr, &wanted) {
-		return false
-	}
-	c, servers := o.sets.c, o.sets.c.look()
-	for set := range c.term.Machine.View().Sets() {
-		if !w.MayReopen(set, wanted.Scheme) || slices.ContainsFunc(set.Holders(), o.isSuspect) {
-			continue
-		}
-		if step := o.sets.gather(servers, set.First).Reopening(w, wanted.Scheme); step != nil && o.claimAtRest(set) {
-			err := o.takeReopening(step)
-			o.claim(set.First, false)
-			c.term.Troubles.Note(&setNotReopened, w, err, "volume", uint32(set.First))
-			return err == nil
+// reopen opens a closed set of the first possible scheme of plan.Opening.Reopens, and reports whether it has done so.
+func (o *Openings) reopen(w plan.SetWish, schemes []state.Scheme) bool {
+	c, servers := o.sets.c, sync.OnceValue(o.sets.c.look)
+	for i, scheme := range schemes {
+		for set := range c.term.Machine.View().Sets() {
+			if !w.MayReopen(set, scheme) {
+				continue
+			}
+			if step := o.sets.gather(servers(), set.First).Reopening(w, scheme, i > 0); step != nil && o.claimAtRest(set) {
+				err := o.takeReopening(step)
+				o.claim(set.First, false)
+				c.term.Troubles.Note(&setNotReopened, w, err, "volume", uint32(set.First))
+				return err == nil
+			}
 		}
 	}
 	return false

@@ -28,7 +28,7 @@ func (s *Sets) gather(servers *plan.Cluster, first blob.VolumeID) *plan.SetFacts
 	// The record comes first. A column is recorded after its report, so it can't seem lost.
 	t := s.c.term
 	view := t.Machine.View()
-	f := &plan.SetFacts{Cluster: servers, First: first, Reports: t.Tree.Columns(first), Claims: t.Ledger.Sum()}
+	f := &plan.SetFacts{Cluster: servers, First: first, All: view.Sets(), Reports: t.Tree.Columns(first), Claims: t.Ledger.Sum()}
 	if set := view.SetOf(first); set != nil && set.First == first {
 		f.Set = set
 	}
