@@ -29,7 +29,8 @@ func TestLife(t *testing.T) {
 			live(t, own, steps)
 		})
 	}
-	for _, fixed := range []struct{ name, steps string }{{"scrub", scrubLife}, {"full", fullLife}, {"metadata", metadataLife}, {"identity", identityLife}, {"word", wordLife}} {
+	for _, fixed := range []struct{ name, steps string }{{"scrub", scrubLife}, {"full", fullLife}, {"metadata", metadataLife}, {"identity", identityLife}, {"word", wordLife},
+		{"narrow", narrowLife}} {
 		t.Run(fixed.name, func(t *testing.T) {
 			if !*dryRun && loopdisk.InPrivateMounts(t) {
 				live(t, 1, parseSteps(fixed.steps))

@@ -52,6 +52,9 @@ var identityLife string
 //go:embed testdata/word.life
 var wordLife string
 
+//go:embed testdata/narrow.life
+var narrowLife string
+
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != rowCounter {
 		testcluster.Main(m)
@@ -102,7 +105,7 @@ func TestStoriesUseAllSteps(t *testing.T) {
 			}
 		}
 	}
-	for _, step := range parseSteps(scrubLife + fullLife + metadataLife + identityLife + wordLife) {
+	for _, step := range parseSteps(scrubLife + fullLife + metadataLife + identityLife + wordLife + narrowLife) {
 		told[strings.Fields(step)[0]] = true
 	}
 	for verb := range verbs {

@@ -22,8 +22,8 @@ import (
 // stripeBytes is enough for a stripe of 6+2, which is the widest scheme of a life. The last piece is shorter than the others.
 const stripeBytes = 6*stripe.MinPieceBytes + 1
 
-// stripedKeys returns the keys of the rows that name stripes. The key of a part begins with the id of its upload.
-func (s *store) stripedKeys() (keys []string, _ error) {
+// stripedKeys returns the keys of the rows that name stripes, of any scheme or of a given one. The key of a part begins with the id of its upload.
+func (s *store) stripedKeys(scheme ...string) (keys []string, _ error) {
 	file := filepath.Join(s.t.TempDir(), "rows")
 	if _, err := s.tryShell("fs.meta.save -o=" + file); err != nil {
 		return nil, err
@@ -36,7 +36,12 @@ func (s *store) stripedKeys() (keys []string, _ error) {
 			continue
 		}
 		chunks, err := objects.Chunks(&row)
-		if s.must(err); slices.ContainsFunc(chunks, func(c codec.Chunk) bool { return c.IsFragment() }) {
+		s.must(err)
+		data := slices.IndexFunc(chunks, func(c codec.Chunk) bool { return c.Size == 0 }) // such an object has one stripe
+		if len(scheme) > 0 && scheme[0] != fmt.Sprintf("%d+%d", data, len(chunks)-data) {
+			continue
+		}
+		if slices.ContainsFunc(chunks, func(c codec.Chunk) bool { return c.IsFragment() }) {
 			keys = append(keys, row.Key)
 		}
 	}
@@ -51,13 +56,13 @@ func (l *life) writeObject(it *item, next []byte, method, query string, body []b
 }
 
 // awaitStripes repeats a write until the rows with all keys that it returns are striped. A store writes copies while it has no open set.
-func (l *life) awaitStripes(write func() (keys []string, _ error)) {
+func (l *life) awaitStripes(write func() (keys []string, _ error), scheme ...string) {
 	l.await("large objects are stored as stripes", patience, func() error {
 		keys, err := write()
 		if err != nil {
 			return err
 		}
-		striped, err := l.home.stripedKeys()
+		striped, err := l.home.stripedKeys(scheme...)
 		for _, key := range keys {
 			if !slices.ContainsFunc(striped, func(has string) bool { return strings.HasPrefix(has, key) }) {
 				return errors.Join(err, errors.New(key+" has no stripe"), l.home.checkGreen())
@@ -67,14 +72,14 @@ func (l *life) awaitStripes(write func() (keys []string, _ error)) {
 	})
 }
 
-// addStripes stores a plain, a copied, an encrypted, a multipart and a locked object as stripes.
-func (l *life) addStripes([]string) {
+// addStripes stores a plain, a copied, an encrypted, a multipart and a locked object as stripes. The step may name their scheme.
+func (l *life) addStripes(scheme []string) {
 	stem, body := fmt.Sprintf("striped-%x-", l.random.Uint64()), newBody(l.random, stripeBytes)
 	add := func(kind string) *item { return l.clients.ledger.add(objectPort, "/objects/"+stem+kind, content{}) }
 	plain, copied, encrypted, parts := add("plain"), add("copied"), add("encrypted"), add("parts")
 	l.awaitStripes(func() ([]string, error) {
 		return []string{stem + "plain"}, l.writeObject(plain, body, http.MethodPut, "", body)
-	})
+	}, scheme...)
 	l.awaitStripes(func() ([]string, error) {
 		id := string(uploadID.FindSubmatch(l.insist(objectPort, 0, http.MethodPost, parts.path+"?uploads", nil).Body)[1])
 		part := l.insist(objectPort, 1, http.MethodPut, parts.path+"?partNumber=1&uploadId="+id, body)

@@ -73,7 +73,7 @@ func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) (_ *state.Set, lat
 		if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
 			o.await(creation, creationWait)
 			began, running := o.began.Load(w)
-			later = running && t.Now().Sub(began.(time.Time)) < slowestCreation
+			later = running && t.Now().Sub(began.(time.Time)) < slowestCreation || o.awaitsDisks(w)
 			sets, _ = o.assignable(w)
 		}
 	}
