@@ -124,3 +124,38 @@ func FuzzSets(f *testing.F) {
 		}
 	})
 }
+
+func TestSetRefusesWhatDoesNotFollow(t *testing.T) {
+	m, set := machineWithSet(t)
+	raised := func(holders ...ServerID) *Set {
+		next := set.In(Writable)
+		for position, holder := range holders {
+			next = next.With(position, Column{Holder: holder, Epoch: 9, Promised: 9})
+		}
+		return next
+	}
+	refused(t, m, PutSet(raised("a", "b", "c")), ErrConflict) // it is still open
+	set = apply(t, m, PutSet(set.In(ReadOnly).With(0, Column{"a", 1, 3, "d", 0, false})))
+	refused(t, m, PutSet(raised("a", "b", "d")), ErrConflict)
+	refused(t, m, PutSet(raised("a", "b", "c").In(Creating)), ErrConflict)
+	for _, c := range []Column{{"b", 1, 3, "", 0, false}, {"a", 2, 3, "", 0, false}, {"d", 2, 3, "", 0, false}, {"a", 1, 2, "d", 0, false}, {Ordinary: true, Promised: 2}} {
+		refused(t, m, PutSet(set.With(0, c)), ErrConflict)
+	}
+	for _, change := range []func(*Set){func(s *Set) { s.ID++ }, func(s *Set) { s.Collection = "other" }} {
+		next := *set
+		change(&next)
+		refused(t, m, PutSet(&next), ErrConflict)
+	}
+	strange := set.In(ReadOnly)
+	strange.Twins = Twins{Members: []ServerID{"unknown"}}
+	refused(t, m, PutSet(strange), ErrNoServer)
+	refused(t, m, RemoveSet(newSet(50)), ErrConflict)
+	set = apply(t, m, PutSet(set.With(0, Column{Ordinary: true, Promised: 3})))
+	refused(t, m, PutSet(set.With(0, Column{Holder: "a", Epoch: 1, Promised: 3})), ErrConflict)
+
+	wide := newSet(20)
+	wide.Scheme, wide.Columns = Scheme{Data: 2, Parity: 2}, append(wide.Columns, Column{"d", 1, 1, "", 7, false})
+	wide = apply(t, m, PutSet(wide)).In(ReadOnly)
+	wide.Scheme = Scheme{Data: 3, Parity: 1}
+	refused(t, m, PutSet(wide), ErrConflict)
+}

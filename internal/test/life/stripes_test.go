@@ -30,18 +30,16 @@ func (s *store) stripedKeys(scheme ...string) (keys []string, _ error) {
 	}
 	dump, err := os.ReadFile(file)
 	s.must(err)
+	suits := func(c codec.Chunk) bool {
+		return c.IsFragment() && (len(scheme) == 0 || scheme[0] == fmt.Sprintf("%d+%d", c.Fragment.Data, c.Fragment.Parity))
+	}
 	for line := range strings.Lines(string(dump)) {
 		var row metadata.Row
 		if s.must(json.Unmarshal([]byte(line), &row)); row.Head == nil {
 			continue
 		}
 		chunks, err := objects.Chunks(&row)
-		s.must(err)
-		data := slices.IndexFunc(chunks, func(c codec.Chunk) bool { return c.Size == 0 }) // such an object has one stripe
-		if len(scheme) > 0 && scheme[0] != fmt.Sprintf("%d+%d", data, len(chunks)-data) {
-			continue
-		}
-		if slices.ContainsFunc(chunks, func(c codec.Chunk) bool { return c.IsFragment() }) {
+		if s.must(err); slices.ContainsFunc(chunks, suits) {
 			keys = append(keys, row.Key)
 		}
 	}

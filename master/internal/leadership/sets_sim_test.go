@@ -2,6 +2,7 @@ package leadership
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 	"syscall"
@@ -10,7 +11,9 @@ import (
 
 	"weed/internal/test/seeded"
 	"weed/internal/wire"
+	"weed/master/internal/compaction"
 	"weed/master/internal/node"
+	"weed/master/internal/plan"
 	"weed/master/state"
 )
 
@@ -157,5 +160,58 @@ func TestTwinsAvoidAServerThatRefusesThem(t *testing.T) {
 	})
 	if refuser == nil || s.columns() > 0 {
 		t.Errorf("columns are left\n%s", s)
+	}
+}
+
+func TestEmptySetStaysForAPutInFlight(t *testing.T) {
+	t.Parallel()
+	s := newStripedStore(t, 1, equal(4, 8))
+	s.fillTo(4 * s.limit)
+	s.onColumnStep(wire.StepClose, func(d *simDisk, o *wire.ColumnCommand, _ *wire.ColumnStatus) { d.copies[o.ID].FileCount = 1 })
+	s.remove(1)
+	if s.rest(); s.Machine.View().SetOf(1) == nil {
+		t.Errorf("a set with a stripe is deleted\n%s", s)
+	}
+}
+
+func TestColumnThatIsBeingMovedIsNotVacuumed(t *testing.T) {
+	t.Parallel()
+	s := newStripedStore(t, 1, equal(5, 8))
+	s.fillTo(s.limit)
+	if err := s.beginDrain(s.byName[string(s.Machine.View().SetOf(1).Columns[0].Holder)]); err != nil {
+		t.Fatal(err)
+	}
+	s.Pass(s.Cfg.Pulse / 2)
+	s.Do(func() {
+		if err := s.leader.Redundancy.Vacuum(compaction.Volume{ID: 1}); !errors.Is(err, node.ErrBusy) {
+			t.Error(err)
+		}
+	})
+}
+
+func TestSetThatFailsToReopenStaysClosed(t *testing.T) {
+	t.Parallel()
+	for _, refuses := range []bool{true, false} { // otherwise the server does not report
+		s := newStripedStore(t, 1, equal(4, 8))
+		s.stop(s.disks[0])
+		s.wantStripes("2+1", s.limit/8)
+		s.resume(s.disks[0])
+		s.rest()
+		s.stop(s.disks[0])
+		s.intercept = func(d *simDisk, in, _ any) error {
+			if _, isOrder := in.(*wire.ColumnCommand); d == s.disks[1] && isOrder == refuses {
+				return syscall.EIO
+			}
+			return nil
+		}
+		s.Do(func() {
+			if set, _ := s.leader.Redundancy.Openings.Pick(plan.SetWish{Placement: s.DefaultPlacement()}, 0); set != nil && set.First == 1 {
+				t.Error("the set is assigned")
+			}
+		})
+		s.endFaults()
+		if s.wantWhole(); len(s.takeArrivals()) > 0 {
+			t.Error("a column has seemed lost, and was rebuilt")
+		}
 	}
 }

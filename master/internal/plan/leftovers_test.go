@@ -48,9 +48,12 @@ func TestColumnWithoutARecordNeedsAGround(t *testing.T) {
 		"another set was removed":   {func(f *SetFacts) { f.Removed = []uint64{8} }, false},
 		"another set is given up":   {func(f *SetFacts) { f.Memory.GivenUp = []uint64{8} }, false},
 		"another set has its place": {func(f *SetFacts) { f.Set, f.Taken, f.Reports[0].Column.Set = closedSet(4).Set, false, 8 }, false},
-		"it is empty":               {func(f *SetFacts) { f.Reports[0].FileCount = 0 }, true},
-		"its set was removed":       {func(f *SetFacts) { f.Removed = []uint64{9} }, true},
-		"its set is given up":       {func(f *SetFacts) { f.Memory.GivenUp = []uint64{9} }, true},
+		"it is empty, beside another set": {func(f *SetFacts) {
+			f.Set, f.Taken, f.Reports[0].Column.Set, f.Reports[0].FileCount = closedSet(4).Set, false, 8, 0
+		}, true},
+		"it is empty":         {func(f *SetFacts) { f.Reports[0].FileCount = 0 }, true},
+		"its set was removed": {func(f *SetFacts) { f.Removed = []uint64{9} }, true},
+		"its set is given up": {func(f *SetFacts) { f.Memory.GivenUp = []uint64{9} }, true},
 	} {
 		f := closedSet(4)
 		f.Set, f.Taken, f.Reports = nil, true, f.Reports[:1]

@@ -36,7 +36,7 @@ func (f *SetFacts) Reopening(w SetWish, scheme state.Scheme, narrow bool) *Step 
 	return s
 }
 
-// MayReopen is the part of Reopening that the record alone decides. s may be nil.
+// MayReopen is the part of Reopening that the record alone decides.
 func (w SetWish) MayReopen(s *state.Set, scheme state.Scheme) bool {
-	return s != nil && s.State == state.ReadOnly && s.Scheme == scheme && wishOf(s) == w
+	return s.State == state.ReadOnly && s.Scheme == scheme && wishOf(s) == w
 }

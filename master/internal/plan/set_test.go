@@ -44,17 +44,8 @@ func setStepOf(f *SetFacts, action Action) *Step {
 // wantGuards checks that some facts give a step, and that each change alone prevents it.
 func wantGuards(t *testing.T, action Action, facts func() *SetFacts, changes map[string]func(*SetFacts)) {
 	t.Helper()
-	if setStepOf(facts(), action) == nil {
-		t.Fatal("the step is not taken")
-	}
 	changes["the leader waits for reports"] = func(f *SetFacts) { f.Blind = true }
-	for name, change := range changes {
-		f := facts()
-		change(f)
-		if setStepOf(f, action) != nil {
-			t.Error("the step is taken although", name)
-		}
-	}
+	wantOnlyIf(t, func(f *SetFacts) bool { return setStepOf(f, action) != nil }, facts, changes)
 }
 
 func TestFormerColumnIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
@@ -87,6 +78,7 @@ func TestEmptySetIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 		}
 		return f
 	}, map[string]func(*SetFacts){
+		"it dissolves":                 func(f *SetFacts) { f.Set.Columns[0] = state.Column{Ordinary: true, Promised: 3} },
 		"it is open":                   func(f *SetFacts) { f.Set.State = state.Writable },
 		"a column is open":             func(f *SetFacts) { f.Reports[0].Column.Phase = wire.ColumnOpen },
 		"a column has a fragment":      func(f *SetFacts) { f.Reports[0].FileCount = 1 },

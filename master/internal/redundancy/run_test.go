@@ -1,11 +1,17 @@
 package redundancy
 
 import (
+	"errors"
+	"fmt"
 	"testing"
 
 	"weed/internal/cluster/space"
+	"weed/internal/wire"
+	"weed/master/internal/node"
 	"weed/master/internal/plan"
+	"weed/master/internal/recovery"
 	"weed/master/internal/term/termtest"
+	"weed/master/state"
 )
 
 func TestEncodingReservesSpaceUntilItsShardsAreBuilt(t *testing.T) {
@@ -24,4 +30,58 @@ func TestEncodingReservesSpaceUntilItsShardsAreBuilt(t *testing.T) {
 	wantReserved("after the plan", 100)
 	c.begin(f, &plan.Step{Action: plan.Send, Claims: first.Claims})(nil)
 	wantReserved("after the build", 0)
+}
+
+// closedSet records a set of 2+1 on servers that have reported. Only the first two have their columns.
+func closedSet(t *testing.T) (*termtest.Fixture, *Controller, *state.Set) {
+	f := termtest.New(t)
+	set := &state.Set{ID: 7, First: 1, Scheme: state.Scheme{Data: 2, Parity: 1}, State: state.ReadOnly}
+	for i := range 3 {
+		hb := wire.Heartbeat{URL: string(f.Join(fmt.Sprint("disk", i))), Max: 9, Full: true, Sequence: 1, Columns: true}
+		if set.Columns = append(set.Columns, state.Column{Holder: state.ServerID(hb.URL), Epoch: 1, Promised: 1}); i < 2 {
+			hb.Volumes = []wire.VolumeInfo{{ID: uint32(i + 1), Version: 3, FileCount: 1, Column: node.ColumnOf(set, 1, wire.ColumnClosed)}}
+		}
+		if _, err := f.Tree.Heartbeat(f.Now(), &hb); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c := New(f.Term, recovery.New(f.Term, nil, f.Machine.View()), nil, func() bool { return false })
+	set, err := c.Sets.write(set)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return f, c, set
+}
+
+func TestSetHasNoStepsIfAHolderHasLeftSinceTheSurvey(t *testing.T) {
+	f, c, _ := closedSet(t)
+	servers := c.look()
+	if servers.Blind = false; len(c.decide(servers, c.find(setKey(1))).Steps) == 0 {
+		t.Fatal("the lost column is not rebuilt")
+	}
+	f.Tree.Heartbeat(f.Now(), &wire.Heartbeat{URL: "disk2", Sequence: 2, Leaving: true})
+	if d := c.decide(servers, c.find(setKey(1))); len(d.Steps) > 0 || d.IsAtRest() {
+		t.Errorf("%+v", d.Outlook)
+	}
+}
+
+func TestSetIsClaimedOnlyAtRest(t *testing.T) {
+	_, c, set := closedSet(t)
+	if c.Openings.claimAtRest(set.In(state.ReadOnly)) {
+		t.Error("a set is claimed whose record has changed")
+	}
+	if c.examine(c.look(), setKey(1)); c.Openings.claimAtRest(set) {
+		t.Error("a set is claimed that lacks a column")
+	}
+}
+
+func TestDeposedLeaderTakesNoStepForASet(t *testing.T) {
+	f, c, set := closedSet(t)
+	d := c.decide(c.look(), c.find(setKey(1)))
+	f.Lease.Yield()
+	for _, err := range []error{c.take(d, &plan.Step{Action: plan.CloseColumn}), c.Openings.takeReopening(&plan.Step{Record: set})} {
+		if !errors.Is(err, node.ErrNoLeader) {
+			t.Error(err)
+		}
+	}
 }
