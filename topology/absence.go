@@ -53,14 +53,17 @@ func (t *Tree) AbsenceOf(server string) (Absence, bool) {
 	return a, ok
 }
 
-// AnyAbsent reports whether a server has gone away that was not being drained, and was not replaced.
-func (t *Tree) AnyAbsent() bool {
+// AnyAbsent reports whether CountAbsent is above 0.
+func (t *Tree) AnyAbsent() bool { return t.CountAbsent() > 0 }
+
+// CountAbsent counts the servers that have gone away, were not being drained, and were not replaced.
+func (t *Tree) CountAbsent() (n int) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for server, a := range t.absent {
 		if !t.draining[server] && !a.replaced {
-			return true
+			n++
 		}
 	}
-	return false
+	return n
 }

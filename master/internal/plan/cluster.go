@@ -20,6 +20,7 @@ type Cluster struct {
 	Growing bool // a server that names its machine has just joined, so more may follow
 	// Depleted says that a server or a disk is missing, and has not been drained. A scheme that fits now may be worse than the cluster allows.
 	Depleted bool
+	Missing  int // the servers that are known to be away, or to have a broken disk
 	// Tight says that the space for new copies is nearly used up. Encodings then get half of each busy disk, instead of an eighth.
 	// Refusing says that none is left.
 	Tight, Refusing bool

@@ -188,6 +188,9 @@ func TestStepsOfACodedVolume(t *testing.T) {
 		"another volume has the id, and may be away": {func(f *Facts) {
 			f.Volume.Erasure, f.Members[0].Code, f.Members[1].Code, f.Flag, f.Depleted = nil, 0, 0, state.Policy{}, true
 		}, ""},
+		"all copies of another volume with the removed id may be away": {func(f *Facts) {
+			f.Volume, f.Members, f.Removed, f.Missing = nil, nil, true, 2
+		}, ""},
 		"no copy is left that reads the shards": {func(f *Facts) {
 			f.Volume.Erasure, f.Members[0].Code, f.Members[1].Code, f.Flag = nil, 0, 0, state.Policy{}
 		}, "deleting an unused shard on s0"},

@@ -114,7 +114,7 @@ func (f *Facts) isLeftOver(o *topology.Stray) bool {
 func (d *decision) isSpareShard(p piece) bool {
 	if d.Volume == nil || d.Volume.State == state.Deleting {
 		// Masters that lost their records don't know the volume yet, but its shards may be all that is left of it.
-		return p.code == d.record.Code.ID || (d.Volume != nil || d.Removed) && !d.Blind && !d.orphanNeeds(p.code)
+		return p.code == d.record.Code.ID || (d.Volume != nil || d.Removed) && !d.Blind && !d.orphanNeeds(p.code) && !d.mayHaveAbsentReaders(p.code)
 	}
 	code := &d.record.Code
 	if p.code == code.ID && (p.number < 0 || p.number >= len(code.Holders) || code.Holders[p.number] == p.on.Name) {
@@ -124,7 +124,7 @@ func (d *decision) isSpareShard(p piece) bool {
 	switch {
 	case code.ID != 0 && c.count(intact) < code.Scheme.Data: // with more losses than it survives, any file may help the operator
 		return false
-	case p.code != code.ID && d.orphanNeeds(p.code):
+	case p.code != code.ID && (d.orphanNeeds(p.code) || d.mayHaveAbsentReaders(p.code)):
 		return false
 	case d.record.Revision == 0 && (d.Blind || d.Depleted):
 		// These masters have never encoded the volume, so the shard belongs to another volume with its id. That volume's copies may return.
@@ -149,6 +149,17 @@ func (f *Facts) orphanNeeds(code uint64) bool {
 	return f.anyOrphan(func(o *topology.Stray) bool {
 		return o.Info.Code == code && f.noteOn(o).Verdict != wire.OrphanSuperseded
 	})
+}
+
+// mayHaveAbsentReaders is orphanNeeds for copies that nobody reports. A code has a copy more than it has parity shards. So with fewer
+// missing servers, one of its copies would be here.
+func (f *Facts) mayHaveAbsentReaders(code uint64) bool {
+	for _, s := range f.Shards {
+		if s.Code == code && f.Missing > s.Parity {
+			return true
+		}
+	}
+	return false
 }
 
 // deleteShards deletes duplicates, and the shards of retired codes, of lost drafts and of deleted volumes.

@@ -121,6 +121,14 @@ func TestMemberLeavesOnlyIfTheOthersKeepThePromise(t *testing.T) {
 	}
 }
 
+// withShardOf adds a shard of another code of 2+1.
+func withShardOf(f *Facts, code uint64) *Facts {
+	s := f.Shards[0]
+	s.Code, s.Parity = code, 1
+	f.Shards = append(f.Shards, s)
+	return f
+}
+
 func TestShardIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 	const retired, recorded = 7, 9
 	for name, c := range map[string]struct {
@@ -128,18 +136,20 @@ func TestShardIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 		change  func(*Facts)
 		deleted bool
 	}{
-		"retired":                   {retired, func(*Facts) {}, true},
-		"its list is unknown":       {retired, func(f *Facts) { f.Servers[3].Presence = place.Unknown }, false},
-		"too many shards are lost":  {retired, func(f *Facts) { f.Shards = f.Shards[:1] }, false},
-		"a member uses it":          {retired, func(f *Facts) { f.Members[1].Code = retired }, false},
-		"a member is missing":       {retired, dropMember, false},
-		"a member lags":             {retired, func(f *Facts) { f.Members[1].InSync = false }, false},
-		"a member is being added":   {retired, func(f *Facts) { f.Memory.Transfer.To = "s2" }, false},
-		"a duplicate":               {recorded, func(*Facts) {}, true},
-		"a member has old holders":  {recorded, func(f *Facts) { f.Members[1].Holders++ }, false},
-		"a member has not reported": {recorded, func(f *Facts) { f.Members[1].Reported = false }, false},
-		"another shard is lost":     {recorded, func(f *Facts) { f.Shards = f.Shards[:2] }, false},
-		"it is about to take over":  {recorded, func(f *Facts) { f.Servers[0].Draining = true }, false},
+		"retired":                     {retired, func(*Facts) {}, true},
+		"its list is unknown":         {retired, func(f *Facts) { f.Servers[3].Presence = place.Unknown }, false},
+		"too many shards are lost":    {retired, func(f *Facts) { f.Shards = f.Shards[:1] }, false},
+		"one server is away":          {retired, func(f *Facts) { withShardOf(f, retired).Missing = 1 }, true},
+		"all its readers may be away": {retired, func(f *Facts) { withShardOf(f, retired).Missing = 2 }, false},
+		"a member uses it":            {retired, func(f *Facts) { f.Members[1].Code = retired }, false},
+		"a member is missing":         {retired, dropMember, false},
+		"a member lags":               {retired, func(f *Facts) { f.Members[1].InSync = false }, false},
+		"a member is being added":     {retired, func(f *Facts) { f.Memory.Transfer.To = "s2" }, false},
+		"a duplicate":                 {recorded, func(*Facts) {}, true},
+		"a member has old holders":    {recorded, func(f *Facts) { f.Members[1].Holders++ }, false},
+		"a member has not reported":   {recorded, func(f *Facts) { f.Members[1].Reported = false }, false},
+		"another shard is lost":       {recorded, func(f *Facts) { f.Shards = f.Shards[:2] }, false},
+		"it is about to take over":    {recorded, func(f *Facts) { f.Servers[0].Draining = true }, false},
 	} {
 		f := codedFacts()
 		c.change(f)

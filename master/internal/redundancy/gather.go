@@ -64,7 +64,7 @@ func (c *Controller) survey() *plan.Cluster {
 			Suspect: c.Openings.avoids(state.ServerID(s.Name))}
 		taken[s.URL], all[at.Name] = true, at
 		c.inventory.describe(at)
-		now.Depleted = now.Depleted || len(topology.BrokenDisks(s.Disks)) > 0
+		now.Missing += min(len(topology.BrokenDisks(s.Disks)), 1)
 		if _, known := c.joined[at.Name]; !known && s.Machine != "" {
 			c.joined[at.Name] = now.Now
 		}
@@ -87,7 +87,8 @@ func (c *Controller) survey() *plan.Cluster {
 			s.Draining, s.Paused = true, c.Drains.paused[name]
 		}
 	}
-	now.Depleted = now.Depleted || t.Tree.AnyAbsent() || c.disksMissing()
+	now.Missing += t.Tree.CountAbsent()
+	now.Depleted = now.Missing > 0 || c.disksMissing()
 	now.SetServers(all)
 	return now
 }
