@@ -15,7 +15,7 @@ func (v *clusterVisit) offerCopies(o *wire.Overview) {
 	if problems.HasSingleCopies(o) {
 		v.offer("addCopies", "-replication", o.DefaultReplication)
 	}
-	if !isRepairing(o) && slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return t.Outlook != "" }) {
+	if !problems.IsRepairing(o) && slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return t.Outlook != "" }) {
 		v.offer("replicateAll")
 	}
 }

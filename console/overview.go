@@ -52,7 +52,7 @@ func (v *clusterVisit) showOverview() error {
 	if err != nil {
 		return err
 	}
-	found, servers := withoutRunningRepair(problems.Of(&masters, &o, time.Now()), &o), problems.Servers(&o)
+	found, servers := problems.Of(&masters, &o, time.Now()), problems.Servers(&o)
 	v.offerCopies(&o)
 	v.Findings = nil
 	for _, f := range problems.ByCause(found, append(problems.MasterServers(&masters, time.Now()), servers...)) {

@@ -60,7 +60,7 @@ func TestRunningRepairIsNotAdvised(t *testing.T) {
 			Troubles: []wire.Trouble{{Diagnosis: wire.Diagnosis{Kind: wire.TroubleCopyMissing, Reason: "use volume.replicate"},
 				Volumes: 1, First: []uint32{7}, Outlook: "repair"}}}
 		v, advised := &clusterVisit{visit: &visit{}}, false
-		for _, p := range withoutRunningRepair(problems.Of(&client.ClusterStatus{Leader: "a:1"}, &o, time.Now()), &o) {
+		for _, p := range problems.Of(&client.ClusterStatus{Leader: "a:1"}, &o, time.Now()) {
 			advised = advised || p.Command == "weed disk rebuild" || strings.Contains(p.Advice(), "volume.replicate")
 		}
 		if v.offerCopies(&o); advised != c.advised || len(v.Forms) > 0 != c.advised {
@@ -71,7 +71,7 @@ func TestRunningRepairIsNotAdvised(t *testing.T) {
 
 func TestRebuildOfAColumnHasNoRateAtFirst(t *testing.T) {
 	for _, running := range []bool{true, false} {
-		if isRepairing(&wire.Overview{Work: []wire.Work{{Kind: wire.WorkRepair, LeftBytes: 9, Running: running}}}) != running {
+		if problems.IsRepairing(&wire.Overview{Work: []wire.Work{{Kind: wire.WorkRepair, LeftBytes: 9, Running: running}}}) != running {
 			t.Errorf("want %t", running)
 		}
 	}

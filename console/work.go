@@ -32,7 +32,7 @@ func (p *progress) tasksOf(o *wire.Overview) (all []task) {
 		all = append(all, task{name, note, most[name] - left, max(most[name], 1), stuck})
 	}
 	for _, w := range o.Work {
-		add(problems.WorkName(w.Kind), size(w.LeftBytes).Text+" left. "+problems.Outlook(w), w.LeftBytes, w.Stuck != "")
+		add(problems.WorkName(w.Kind), problems.Progress(o, w), w.LeftBytes, w.Stuck != "")
 	}
 	copies := func(w wire.Work) bool { return w.Kind == wire.WorkRepair || w.Kind == wire.WorkDrain }
 	if o.Changing > 0 {
@@ -41,25 +41,6 @@ func (p *progress) tasksOf(o *wire.Overview) (all []task) {
 		add("Copying", amount.Of(n, "volume")+" left.", uint64(n), false)
 	}
 	p.most = most
-	return all
-}
-
-// isRepairing reports whether a repair has begun. The leader also lists a repair that still waits for a server to come back.
-func isRepairing(o *wire.Overview) bool {
-	advances := func(w wire.Work) bool { return w.Kind == wire.WorkRepair && (w.Running || w.BytesPerSecond > 0) }
-	repairs := func(c wire.Copying) bool { // the rate is known only after a while
-		return slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return slices.Contains(t.First, c.Volume) })
-	}
-	return slices.ContainsFunc(o.Work, advances) || slices.ContainsFunc(o.Copyings, repairs)
-}
-
-// withoutRunningRepair removes the advice to start a repair that has begun.
-func withoutRunningRepair(all []problems.Problem, o *wire.Overview) []problems.Problem {
-	for i := range all {
-		if p := &all[i]; (p.Kind == problems.CopiesMissing || p.Kind == problems.ColumnsMissing) && isRepairing(o) {
-			p.Command, p.Then, p.Details = "", "The repair is running.", "" // the leader's reason has that advice, too
-		}
-	}
 	return all
 }
 

@@ -238,6 +238,18 @@ func TestVerifyNamesKeysOfParts(t *testing.T) {
 	if r.Dangling != 2 || !strings.HasPrefix(strings.Join(paths, "; "), "s3://b/large (part 2); s3://b/open (part 1 of the unfinished upload ") {
 		t.Errorf("%d are dangling: %q", r.Dangling, paths)
 	}
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { clear(v.Blobs) })
+	r, events = x.verify("")
+	parts, keys := 0, map[string]bool{}
+	for _, e := range events {
+		if e.Dangling != nil {
+			key, _, _ := strings.Cut(e.Dangling.Path, " (part")
+			parts, keys[key] = parts+1, true
+		}
+	}
+	if int(r.Dangling) != len(keys) || parts <= len(keys) {
+		t.Errorf("%d are counted, for %d lines about %v", r.Dangling, parts, keys)
+	}
 }
 
 // TestSaveBuckets puts buckets into another store as they were saved, with the same chunks. What that has had under the same

@@ -109,7 +109,9 @@ func (c *giveUp) printLost(ctx context.Context, e *Env, s *survey) (names int, p
 			partial = true
 			_, err = fmt.Fprintln(e.Err, event.Failure)
 		} else if event.Dangling != nil {
-			names++
+			if !event.Dangling.Further {
+				names++
+			}
 			unnamed = slices.DeleteFunc(unnamed, func(fid string) bool { return withoutCookie(fid) == withoutCookie(event.Dangling.FID) })
 			_, err = fmt.Fprintln(e.Out, danglingText(event.Dangling))
 		}
@@ -198,9 +200,22 @@ func (c *giveUp) carryOut(ctx context.Context, e *Env) error {
 	if len(failures) > 0 {
 		return fmt.Errorf("%d of %s not given up: %w", len(failures), count(len(c.volumes), "volume was", "volumes were"), failures[0])
 	}
+	c.awaitRemoval(ctx, e)
 	recountLostFiles(ctx, e)
 	_, err := fmt.Fprintln(e.Out, "Upload the listed files and objects again, or delete them. Once they are deleted, weed restore can bring them back.")
 	return err
+}
+
+// awaitRemoval waits until the masters no longer list the volumes as lost. Before that, a check expects them back, and does not count their files.
+func (c *giveUp) awaitRemoval(ctx context.Context, e *Env) {
+	tries := 0
+	_ = e.poll(ctx, func() (progress string, done bool, _ error) { // the count that follows reports masters that fail
+		now, err := listVolumesWithShards(ctx, e)
+		tries++
+		return "", tries == forgetTries || !slices.ContainsFunc(now, func(v client.Volume) bool {
+			return isLost(&v) && slices.ContainsFunc(c.volumes, func(given client.Volume) bool { return given.ID == v.ID })
+		}), err
+	})
 }
 
 // forgetTries is how often the leader is asked. It hears of a forgotten disk with the next heartbeat of that disk's server.

@@ -137,7 +137,7 @@ func (c *status) Run(ctx context.Context, e *Env) error {
 				p.Command = e.advice.Command(p.Command)
 			}
 		}
-		r.Work, r.Mirrors = problems.WorkLines(o), s.mirrors(ctx, e)
+		r.Work, r.Mirrors = problems.WorkLines(o, c.details || c.json), s.mirrors(ctx, e)
 		r.Partial = o.Survival != nil && o.Survival.Partial
 		r.addMargins(ctx, e, &s)
 	}
@@ -202,8 +202,11 @@ func (r *statusReport) write(w io.Writer) {
 	}
 	writeFact(w, "May fail", margins...)
 	writeFact(w, "Note", r.Notes...)
-	if writeFact(w, "Space", r.Space.String()); r.details {
+	if r.details {
+		writeFact(w, "Space", r.Space.String())
 		r.writeParts(w)
+	} else {
+		writeFact(w, "Space", r.Space.Brief())
 	}
 	if len(r.Work) == 0 {
 		writeFact(w, "Work", "None in the background.")

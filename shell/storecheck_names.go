@@ -94,7 +94,9 @@ func (n *naming) round(fids []string, unnamed map[blob.FileID]bool) error {
 				unnamed[withoutCookie(d.FID)] = false
 			}
 			if first || isDamaged { // every round reports the files whose chunks are gone
-				r.LostCount++
+				if !d.Further {
+					r.LostCount++
+				}
 				addFind(&r.Lost, *d)
 				r.lostLines.add(danglingText(d))
 			}

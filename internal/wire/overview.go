@@ -179,6 +179,7 @@ type ServerOverview struct {
 type Copying struct {
 	Volume uint32 `json:"volume"`
 	Doing  string `json:"doing"`
+	To     string `json:"to,omitempty"` // the address of that server. Releases up to 0.7.0 don't send it
 }
 
 // Running returns the addresses of the servers of a role that are up.

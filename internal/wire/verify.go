@@ -37,6 +37,7 @@ type DanglingFile struct {
 	FID     string `json:"fid"`     // the first that is missing
 	Reason  string `json:"reason"`
 	Aside   bool   `json:"aside,omitempty"`   // it has been moved aside before
+	Further bool   `json:"further,omitempty"` // a part of an object of which another part was reported
 	MovedTo string `json:"movedTo,omitempty"` // where it was moved to just now
 }
 

@@ -35,6 +35,10 @@ type Work struct {
 	LeftSeconds    int64  `json:"leftSeconds"`
 	// Running says that a step is under way, although none may have ended yet. Releases up to 0.6.0 don't send it.
 	Running bool `json:"running,omitempty"`
+	// DoneBytes is what the work has done since it last stood still. Filling has the addresses of the servers that a repair writes to now.
+	// Releases up to 0.7.0 send neither.
+	DoneBytes uint64 `json:"doneBytes,omitempty"`
+	Filling   string `json:"filling,omitempty"` // with spaces between them
 	// Stuck says why a part of the work can't go on, and what helps. Releases up to 0.5.0 don't send it.
 	Stuck string `json:"stuck,omitempty"`
 }

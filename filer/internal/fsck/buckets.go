@@ -103,6 +103,17 @@ func (v *Run) reportParts(ctx context.Context) error {
 	return nil
 }
 
+// countOnce lets only one of the lost parts of an object count.
+func (v *Run) countOnce(d *danglingFile, part *buckets.RowRef) {
+	upload := part.Bucket + "/" + part.Name.Key
+	counted, reported := v.lostUploads[upload]
+	if v.lostUploads == nil || len(v.lostUploads) >= maxDangling { // the parts of an upload follow each other
+		v.lostUploads = map[string]bool{}
+	}
+	v.lostUploads[upload] = counted || d.counted
+	d.counted, d.reported.Further = d.counted && !counted, reported
+}
+
 // rowRefers reports whether a row still refers to a chunk.
 func (v *Run) rowRefers(ctx context.Context, at *buckets.RowRef, fid blob.FileID) (refers bool, err error) {
 	rows, err := v.checker.Store.Buckets()

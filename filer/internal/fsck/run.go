@@ -49,20 +49,21 @@ type Run struct {
 	result  wire.VerifyResult // used only by the goroutine that calls run
 	marks   *chunks.Marks
 
-	unreadable map[blob.FileID]bool // see Begin and addKnownDamage
-	volumes    map[blob.VolumeID]*volumeState
-	dissolved  map[blob.VolumeID]bool     // by the first volume of a set
-	candidates map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
-	found      int                        // number of candidates
-	dangling   map[store.Path]danglingFile
-	lostFiles  uint64 // see danglingFile.counted
-	suspects   []suspect
-	lostParts  []suspect // all from one bucket; kept until their keys are looked up
-	pending    int       // number of unlisted chunks in suspects
-	first      bool
-	set        needleSet
-	sieve      *sieve // nil for a small store
-	indexes    indexes
+	unreadable  map[blob.FileID]bool // see Begin and addKnownDamage
+	volumes     map[blob.VolumeID]*volumeState
+	dissolved   map[blob.VolumeID]bool     // by the first volume of a set
+	candidates  map[blob.VolumeID][]needle // blobs that may have leaked, at most maxCandidates in total
+	found       int                        // number of candidates
+	dangling    map[store.Path]danglingFile
+	lostFiles   uint64 // see danglingFile.counted
+	suspects    []suspect
+	lostUploads map[string]bool // that have a reported part: whether a part has counted in lostFiles
+	lostParts   []suspect       // all from one bucket; kept until their keys are looked up
+	pending     int             // number of unlisted chunks in suspects
+	first       bool
+	set         needleSet
+	sieve       *sieve // nil for a small store
+	indexes     indexes
 
 	phase                     atomic.Value // string
 	listed, of, blobs, looked atomic.Int64

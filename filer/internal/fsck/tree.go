@@ -280,12 +280,15 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	} else if v.isUnreadable(fid) {
 		d.reported.Reason = "the chunk is damaged on every server that is up"
 	}
-	if d.counted = !d.aside && s.counted; d.counted {
+	if d.counted = !d.aside && s.counted; d.row && s.row.Set == store.Parts {
+		v.countOnce(&d, s.row)
+	}
+	if d.counted {
 		v.lostFiles++
 	}
 	if d.aside {
 		v.result.Aside++
-	} else {
+	} else if !d.reported.Further {
 		v.result.Dangling++
 	}
 	v.emit(&wire.VerifyEvent{Dangling: &d.reported})

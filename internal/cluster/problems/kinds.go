@@ -61,6 +61,7 @@ const (
 	MetadataOneCopy     Kind = "metadata_one_copy"
 	MetadataOther       Kind = "metadata_other"
 	OneCopy             Kind = "one_copy"
+	SurviveShort        Kind = "survive_short"
 	SurviveStuck        Kind = "survive_stuck"
 	ReplicationStuck    Kind = "replication_stuck"
 	WorkStuck           Kind = "work_stuck"

@@ -73,6 +73,8 @@ func Machines(masters *client.ClusterStatus, o *wire.Overview) (all []Machine) {
 		reported := slices.ContainsFunc(o.StateDisks, func(d wire.ServerDisk) bool { return d.Server == s.Address })
 		switch {
 		case s.Role == wire.RoleVolume && reported:
+		case s.Slow:
+			add(s, Disk{Server: s.Address, Role: s.Role, State: "slow", Weight: Warning})
 		case s.Role == wire.RoleVolume && s.DownSince != 0:
 			add(s, Disk{Server: s.Address, Role: s.Role, State: "down", Weight: Error})
 		default:
@@ -88,4 +90,15 @@ func Machines(masters *client.ClusterStatus, o *wire.Overview) (all []Machine) {
 		})
 	}
 	return all
+}
+
+// countMachines counts the machines with volume servers, also if they are down.
+func countMachines(o *wire.Overview) int {
+	machines := map[string]bool{}
+	for i := range o.Servers {
+		if s := &o.Servers[i]; s.Role == wire.RoleVolume {
+			machines[cmp.Or(s.Machine, s.Address)] = true
+		}
+	}
+	return len(machines)
 }

@@ -71,11 +71,13 @@ func survivalMargin(o *wire.Overview, counts []int, unit string, unitOf func(*wi
 	case (o.Survival.Unreadable > 0 || losses == 0) && areOnlySlow(o):
 		return Margin{0, "Some volume servers are slow to respond."}
 	case o.Survival.Unreadable > 0:
-		return Margin{0, "The data of " + amount.Of(o.Survival.Unreadable, "volume") + " can't be read now."}
+		return Margin{0, "Some data can't be read now."}
+	case losses == 0 && unit == "machine" && countMachines(o) == 1:
+		return Margin{0, "All disks are in one machine."}
 	case losses == 0:
 		return Margin{0, "Some data would be lost if one " + unit + " failed now."}
 	case losses > 0:
-		return Margin{losses, "All data has enough copies or shards for that."}
+		return Margin{losses, "All data has enough copies or parity for that."}
 	}
 	fresh, _ := blob.ParsePlacement(o.DefaultReplication) // one copy if it can't be read
 	units := map[string]bool{}
@@ -178,9 +180,15 @@ func shardMargin(e *client.ErasureVolume) Margin {
 			on[MachineOf(s.Server)]++
 		}
 	}
-	m := Margin{Reason: fmt.Sprintf("Volume %d has %d of its %d shards, on %s.", e.VolumeID, len(e.Shards)-e.MissingShards(), len(e.Shards), amount.Of(len(on), "machine"))}
-	m.Losses = lossesWithin(spare, on)
-	return m
+	return Margin{lossesWithin(spare, on), spreadText(e.MissingShards(), len(on))}
+}
+
+// spreadText is the reason for the margin of shards or stripes.
+func spreadText(missing, machines int) string {
+	if missing > 0 {
+		return "Some data lacks the pieces of " + amount.Of(missing, "disk") + "."
+	}
+	return "The data and its parity are on " + amount.Of(machines, "machine") + "."
 }
 
 // setMargins is shardMargin for the sets among some volumes. A column with gaps does not count.
@@ -197,8 +205,7 @@ func setMargins(volumes []client.Volume) (all []Margin) {
 		}
 		// The list may be cut short. A set without a primary has been deleted, or is not on record yet.
 		if set.Set != 0 && n == int(set.Data+set.Parity) && slices.ContainsFunc(volumes[:n], func(v client.Volume) bool { return v.Primary != "" }) {
-			all = append(all, Margin{lossesWithin(sound-int(set.Data), on),
-				fmt.Sprintf("Some large objects have %d of their %d pieces, on %s.", sound, n, amount.Of(len(on), "machine"))})
+			all = append(all, Margin{lossesWithin(sound-int(set.Data), on), spreadText(n-sound, len(on))})
 		}
 		volumes = volumes[n:]
 	}

@@ -70,14 +70,14 @@ func TestDisksThatMayFail(t *testing.T) {
 		disks, machines int
 		reason          string // of the disks
 	}{
-		"one machine":                     {func(*cluster) {}, 1, 0, "All data has enough copies or shards for that."},
+		"one machine":                     {func(*cluster) {}, 1, 0, "All data has enough copies or parity for that."},
 		"no volumes yet":                  {func(c *cluster) { c.o.Survival = &wire.Survival{} }, 1, 0, "New data will be on 2 disks."},
 		"shards survive two disks":        {func(c *cluster) { c.o.Survival.Disks = []int{0, 0, 6} }, 1, 0, "3 of 3 masters up. The cluster needs a majority."},
 		"a converted volume":              {func(c *cluster) { c.o.Survival.Disks[0] = 1 }, 0, 0, "Some data would be lost if one disk failed now."},
 		"the metadata catches up":         {func(c *cluster) { c.store.Degraded = "x" }, 0, 0, "A copy of the metadata is missing or behind."},
-		"three machines":                  {threeMachines, 1, 1, "All data has enough copies or shards for that."},
-		"copies are moved after a growth": {func(c *cluster) { threeMachines(c); c.o.Survival.Machines[0] = 1 }, 1, 0, "All data has enough copies or shards for that."},
-		"voters are moved after a growth": {func(c *cluster) { c.o.Survival.Machines = []int{0, 6} }, 1, 0, "All data has enough copies or shards for that."},
+		"three machines":                  {threeMachines, 1, 1, "All data has enough copies or parity for that."},
+		"copies are moved after a growth": {func(c *cluster) { threeMachines(c); c.o.Survival.Machines[0] = 1 }, 1, 0, "All data has enough copies or parity for that."},
+		"voters are moved after a growth": {func(c *cluster) { c.o.Survival.Machines = []int{0, 6} }, 1, 0, "All data has enough copies or parity for that."},
 	} {
 		one := cluster{o: wire.Overview{DefaultReplication: "001", Survival: &wire.Survival{Machines: []int{6}, Disks: []int{0, 6}}},
 			store: wire.StoreStatus{Copies: 3, UsedBy: []string{"127.0.0.1:1"}}}

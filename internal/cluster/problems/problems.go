@@ -24,14 +24,14 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 	if o != nil {
 		all = slices.Concat(all, OfServers(masters, o, now), ofUnready(o), ofUnreached(o), ofFailures(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o),
 			ofForecast(o), ofSurvive(o), ofOutgrown(o), ofMetadataSpace(o), ofWork(o), ofScrubs(o), ofStores(o), ofBackup(o.Backup, now), ofClock(o, now),
-			ofHosts(o))
+			ofHosts(o), ofShortfall(o))
 		if o.LostGateway != "" {
 			all = append(all, New(NoGateway, Fields{"address": o.LostGateway}))
 		}
 		if o.Exposed {
 			all = append(all, New(Exposed, nil))
 		}
-		all = withSlowServers(withoutUnrestored(all, o), o)
+		all = withSlowServers(withoutRunningRepair(withoutUnrestored(all, o), o), o)
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
 	return all

@@ -24,6 +24,23 @@ func ofSurvive(o *wire.Overview) (all []Problem) {
 	return all
 }
 
+// ofShortfall warns of a store at rest that survives less than -survive promises. Failures and changes have problems of their own.
+func ofShortfall(o *wire.Overview) []Problem {
+	s := o.Survival
+	if s == nil || s.Partial || o.Settling || o.Survive.Waits != "" || len(o.Troubles)+len(o.Weaker)+len(o.Copyings)+o.Changing > 0 ||
+		slices.ContainsFunc(Servers(o), hasLoss) {
+		return nil
+	}
+	unit, counts := "disk", s.Disks
+	if countMachines(o) > 1 {
+		unit, counts = "machine", s.Machines
+	}
+	if !slices.ContainsFunc(counts[:min(len(counts), o.Survive.Losses)], func(volumes int) bool { return volumes > 0 }) {
+		return nil
+	}
+	return []Problem{New(SurviveShort, Fields{"losses": amount.Of(o.Survive.Losses, unit)})}
+}
+
 // adviseTwoFrom is the number of disks from which one machine should survive two losses.
 const adviseTwoFrom = 6
 

@@ -132,6 +132,9 @@ var faults = map[Kind]func(*store){
 	MetadataOneCopy:   withWarning(wire.StoreOneCopy, "7f (/data/filer)"),
 	MetadataOther:     withWarning("of_a_later_release", ""),
 	OneCopy:           func(s *store) { s.OneCopy = wire.Usage{Volumes: 7, Blobs: 1, Bytes: 900} },
+	SurviveShort: func(s *store) {
+		s.Survive.Losses, s.Survival = 1, &wire.Survival{Machines: []int{2, 5}, Disks: []int{0, 7}}
+	},
 	SurviveStuck:      func(s *store) { s.Survive.Waits = "add a disk" },
 	ReplicationStuck:  func(s *store) { s.Changing, s.ChangeStuck = 2, "add a disk" },
 	WorkStuck:         func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkDrain, Stuck: "add a disk"}} },

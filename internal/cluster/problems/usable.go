@@ -3,6 +3,7 @@ package problems
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"weed/internal/blob"
 	model "weed/internal/cluster/space"
@@ -24,9 +25,23 @@ type Space struct {
 	Scheme      string `json:"scheme,omitempty"`
 	// Parts add up to RawBytes. A leader of 0.6.0 or earlier gives none, and neither does a leader that still waits for reports.
 	Parts []SpacePart `json:"parts,omitempty"`
+
+	unknown bool // UsableBytes is low only because disks have not reported
+}
+
+// Brief returns the line of plain status.
+func (space *Space) Brief() string {
+	used := amount.Bytes(space.UsedBytes()) + " used"
+	if space.unknown {
+		return used + ". The free space is not known until more disks report."
+	}
+	return used + ", " + amount.Bytes(space.UsableBytes) + " free"
 }
 
 func (space *Space) String() string {
+	if space.unknown {
+		return space.usedText() + " are known so far. The free space is not known until more disks report."
+	}
 	copies := fmt.Sprint(space.Copies, " copies")
 	if space.Copies == 1 {
 		copies = "1 copy"
@@ -51,6 +66,10 @@ func SpaceOf(o *wire.Overview) Space {
 	} else {
 		space.UsableBytes = space.estimate(o, account)
 	}
+	isFull := slices.ContainsFunc(servers, func(s model.Server) bool {
+		return slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.IsFull() })
+	})
+	space.unknown = o.Survival != nil && o.Survival.Partial || space.UsableBytes == 0 && !isFull && (o.Space == nil || slices.ContainsFunc(Servers(o), hasLoss))
 	return space
 }
 

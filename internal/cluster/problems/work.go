@@ -20,6 +20,9 @@ func Outlook(w wire.Work) string {
 	if w.Stuck != "" { // a problem has the reason
 		return "It is stuck."
 	}
+	if w.BytesPerSecond == 0 && w.Running {
+		return "It has only just begun."
+	}
 	if w.BytesPerSecond == 0 {
 		return "It is waiting, or has only just begun."
 	}
@@ -72,18 +75,78 @@ func ofWork(o *wire.Overview) (all []Problem) {
 	return all
 }
 
-// WorkLines describes the work in the background.
-func WorkLines(o *wire.Overview) (lines []string) {
+// IsRepairing reports whether a repair has begun. The leader also lists a repair that still waits for a server to come back.
+func IsRepairing(o *wire.Overview) bool {
+	advances := func(w wire.Work) bool { return w.Kind == wire.WorkRepair && (w.Running || w.BytesPerSecond > 0) }
+	repairs := func(c wire.Copying) bool { // the rate is known only after a while
+		return slices.ContainsFunc(o.Troubles, func(t wire.Trouble) bool { return slices.Contains(t.First, c.Volume) })
+	}
+	return slices.ContainsFunc(o.Work, advances) || slices.ContainsFunc(o.Copyings, repairs)
+}
+
+// withoutRunningRepair removes the advice to start a repair that has begun.
+func withoutRunningRepair(all []Problem, o *wire.Overview) []Problem {
+	running := "The repair is running."
 	for _, w := range o.Work {
-		lines = append(lines, fmt.Sprintf("%s: %s left. %s", WorkName(w.Kind), amount.Bytes(w.LeftBytes), Outlook(w)))
+		if w.Filling != "" {
+			running = "The repair is running, and fills " + diskNames(o, strings.Fields(w.Filling)) + "."
+		}
+	}
+	for i := range all {
+		if p := &all[i]; (p.Kind == CopiesMissing || p.Kind == ColumnsMissing) && IsRepairing(o) {
+			p.Command, p.Then, p.Details = "", running, "" // the leader's reason has that advice, too
+		}
+	}
+	return all
+}
+
+// diskNames names some servers by their disks, where that is clear.
+func diskNames(o *wire.Overview, servers []string) string {
+	var names []string
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(servers))) {
+		i := slices.IndexFunc(o.Servers, func(s wire.ServerOverview) bool { return s.Address == name && len(s.Disks) == 1 })
+		if i >= 0 {
+			name = o.Servers[i].Disks[0].Dir + " on " + hostOf(name)
+		}
+		names = append(names, inOneLine(name))
+	}
+	return some(names, ", ")
+}
+
+// Progress says where some background work writes, how far it is, and when it will end.
+func Progress(o *wire.Overview, w wire.Work) string {
+	text := amount.Bytes(w.LeftBytes) + " left"
+	if w.Filling != "" {
+		text += " for " + diskNames(o, strings.Fields(w.Filling))
+	}
+	if w.DoneBytes > 0 {
+		text += fmt.Sprintf(", %d %% done", 100*w.DoneBytes/(w.DoneBytes+w.LeftBytes))
+	}
+	return text + ". " + Outlook(w)
+}
+
+// WorkLines describes the work in the background. With details, each volume that is being copied has a line.
+func WorkLines(o *wire.Overview, details bool) (lines []string) {
+	covered := false
+	for _, w := range o.Work {
+		lines = append(lines, WorkName(w.Kind)+": "+Progress(o, w))
+		covered = covered || w.Filling != "" || w.Kind == wire.WorkDrain
 	}
 	for _, p := range slices.Concat(ofSurvive(o), ofCopies(o)) {
 		if p.Kind == SurviveStuck || p.Kind == ReplicationStuck || p.Kind == ReplicationChanging {
 			lines = append(lines, p.What)
 		}
 	}
+	var targets []string
 	for _, c := range o.Copyings {
-		lines = append(lines, fmt.Sprintf("Volume %d: %s", c.Volume, c.Doing))
+		if details || c.To == "" {
+			lines = append(lines, fmt.Sprintf("Volume %d: %s", c.Volume, c.Doing))
+		} else if !covered {
+			targets = append(targets, c.To)
+		}
+	}
+	if targets != nil {
+		lines = append(lines, "Copying data to "+diskNames(o, targets)+".")
 	}
 	return lines
 }

@@ -35,7 +35,7 @@ func TestStuckWorkHasNoEnd(t *testing.T) {
 	o := wire.Overview{Work: []wire.Work{{Kind: wire.WorkRepair, LeftBytes: 900, BytesPerSecond: 1, LeftSeconds: 900, Stuck: "add a disk"}},
 		Survive: wire.Survive{Waits: "add a disk"}}
 	want := []string{"Repair: 900 B left. It is stuck.", "The store does not survive as many losses as it should yet: the change is stuck."}
-	if got := WorkLines(&o); !slices.Equal(got, want) {
+	if got := WorkLines(&o, false); !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}
 }

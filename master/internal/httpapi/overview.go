@@ -56,7 +56,7 @@ func (h statusRoutes) overview() *wire.Overview {
 		o.Troubles = append(o.Troubles, trouble)
 	}
 	for _, c := range outlooks.Transfers {
-		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing})
+		o.Copyings = append(o.Copyings, wire.Copying{Volume: uint32(c.VolumeID), Doing: c.Doing, To: c.To})
 	}
 	o.Survive, o.Unstriped = h.Survive.Status(), h.Redundancy.Openings.Fallback()
 	o.ReportsProved, o.OwnReadable = h.api.cfg.Guard.Closed(), ownReadable(&o, h.api.cfg.OwnDirs)

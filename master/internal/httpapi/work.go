@@ -15,7 +15,12 @@ func (h statusRoutes) work(left map[wire.WorkKind]wire.Work, servers []wire.Serv
 	}
 	for _, kind := range []wire.WorkKind{wire.WorkRepair, wire.WorkDrain, wire.WorkEncoding, wire.WorkVacuum, wire.WorkBalance} {
 		w := wire.Work{Kind: kind, LeftBytes: left[kind].LeftBytes + more[kind], Stuck: left[kind].Stuck, Running: h.Term.Meters[kind].IsRunning(h.Term.Now())}
-		if rate := h.Term.Meters[kind].Rate(h.Term.Now(), w.LeftBytes); rate > 0 && w.Stuck == "" { // work with a part that is stuck has no end, however fast the rest is
+		if kind == wire.WorkRepair && w.Running {
+			w.DoneBytes, w.Filling = h.Term.Meters[kind].Done(), left[kind].Filling
+		}
+		// Work with a part that is stuck has no end, however fast the rest is. Neither has a repair that waits for its delay.
+		hasEnd := w.Stuck == "" && (kind != wire.WorkRepair || w.Running)
+		if rate := h.Term.Meters[kind].Rate(h.Term.Now(), w.LeftBytes); rate > 0 && hasEnd {
 			w.BytesPerSecond, w.LeftSeconds = rate, int64(w.LeftBytes/rate)+1
 		}
 		if w.LeftBytes > 0 || w.Stuck != "" {

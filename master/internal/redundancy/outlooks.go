@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weed/client"
@@ -63,7 +64,11 @@ func (c *Controller) Summary() Summary {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	filling := map[string]bool{}
 	for _, u := range c.units {
+		for _, server := range u.repairTargets() {
+			filling[c.term.AddressOf(server)] = true
+		}
 		for _, b := range u.outlook.Backlog {
 			sum := &sums[slices.Index(kinds[:], b.Kind)]
 			if sum.LeftBytes += b.Bytes; b.Stuck == "" {
@@ -76,6 +81,7 @@ func (c *Controller) Summary() Summary {
 			s.Transfers = append(s.Transfers, c.progressOf(u))
 		}
 	}
+	sums[0].Filling = strings.Join(slices.Sorted(maps.Keys(filling)), " ")
 	for i, kind := range kinds {
 		s.Work[kind], s.advancing[kind] = sums[i].Work, sums[i].advances
 	}
@@ -85,6 +91,19 @@ func (c *Controller) Summary() Summary {
 	s.Work[wire.WorkBalance], s.Decisions = wire.Work{LeftBytes: c.balancer.leftBytes()}, c.decisions
 	slices.SortFunc(s.Transfers, func(a, b Progress) int { return cmp.Compare(a.VolumeID, b.VolumeID) })
 	return s
+}
+
+// repairTargets returns the servers that are getting a piece which the unit lacks.
+func (u *unit) repairTargets() (servers []state.ServerID) {
+	if t := &u.memory.Transfer; t.IsOpen() && t.Repairs() {
+		servers = append(servers, t.To)
+	}
+	for _, s := range u.running {
+		if u.outlook.Missing > 0 && s.Server != "" && (s.Action == plan.RebuildColumn || s.Order.Step == wire.StepBuild) {
+			servers = append(servers, s.Server)
+		}
+	}
+	return servers
 }
 
 func (s *Summary) count(u *unit) {

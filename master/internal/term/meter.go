@@ -27,6 +27,7 @@ type Meter struct {
 	mu             sync.Mutex
 	last           time.Time
 	bytes, seconds float64 // both fade with their age
+	done           uint64
 }
 
 // Add counts bytes that are done. Work that is under way adds 0, so that its time counts.
@@ -35,12 +36,20 @@ func (m *Meter) Add(now time.Time, bytes uint64) {
 	defer m.mu.Unlock()
 	switch passed := now.Sub(m.last); {
 	case passed > meterIdle:
-		m.last, m.bytes, m.seconds = now, 0, 0
+		m.last, m.bytes, m.seconds, m.done = now, 0, 0, 0
 	case passed > 0:
 		kept := math.Exp(-passed.Seconds() / meterMemory.Seconds())
 		m.last, m.bytes, m.seconds = now, m.bytes*kept, m.seconds*kept+passed.Seconds()
 	}
 	m.bytes += float64(bytes)
+	m.done += bytes
+}
+
+// Done returns the bytes since the work last stood still.
+func (m *Meter) Done() uint64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.done
 }
 
 // Rate returns bytes per second. It is 0 for work that has stopped, or has only just begun.
