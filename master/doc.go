@@ -8,7 +8,8 @@
 //	leadership  follows Raft, and builds the controllers of a term
 //	controllers registry, submit, allocate, vacuum, health, reconcile, redundancy, compaction, groups, cleanup, recovery
 //	term        the lease, the topology, orders to volume servers
-//	plan        decides which copies and shards are created, moved or deleted; redundancy takes those steps
+//	place       says where a copy, a shard or a column may go
+//	plan        decides which of those pieces are created, moved or deleted; redundancy takes those steps
 //	node        the records, addresses, the cluster's identity
 //	async       goroutines and the clock; controllers wait only through it, so that tests can drive their rounds
 //

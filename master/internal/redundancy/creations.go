@@ -23,8 +23,8 @@ var (
 // grow reopens or creates another set if a wish needs one. A creation that fails uses up ids, so it pauses for longer each time.
 func (o *Openings) grow(w plan.SetWish) error {
 	t := o.sets.c.term
-	o.began.Store(w, t.Now())
-	defer o.began.Delete(w)
+	o.began.store(w, t.Now())
+	defer o.began.delete(w)
 	sets, enough := o.assignable(w)
 	if enough || o.awaitsDisks(w) {
 		return nil

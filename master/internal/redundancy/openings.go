@@ -36,14 +36,26 @@ type Openings struct {
 	creations async.Flights[plan.SetWish]
 	refreshes async.Flights[plan.SetWish]
 	probes    async.Flights[state.ServerID]
-	suspects  sync.Map // the servers that have failed a put, until they report. Each has the time from which new sets leave it out
-	began     sync.Map // when each running creation has begun, by wish
+	suspects  moments[state.ServerID] // the servers that have failed a put, until they report. Each has the time from which new sets leave it out
+	began     moments[plan.SetWish]   // when each running creation has begun, by wish
 	failing   failedPuts
 
 	mu       sync.Mutex
 	turn     int
 	failures map[plan.SetWish]*setFailure
 	refusals map[state.ServerID]rest // of the servers that have failed to create their last columns
+}
+
+// moments has a time for each key. The zero value is empty, and its methods may be called concurrently.
+type moments[K comparable] struct{ all sync.Map }
+
+func (m *moments[K]) store(k K, at time.Time) { m.all.Store(k, at) }
+func (m *moments[K]) delete(k K)              { m.all.Delete(k) }
+
+func (m *moments[K]) load(k K) (at time.Time, ok bool) {
+	value, _ := m.all.Load(k)
+	at, ok = value.(time.Time)
+	return at, ok
 }
 
 // A setFailure says why no set was created.
@@ -72,8 +84,8 @@ func (o *Openings) Pick(w plan.SetWish, failed blob.VolumeID) (_ *state.Set, lat
 	} else if !enough && !o.pauses(w, len(sets) == 0) {
 		if creation := o.creations.Start(w, func() error { return o.grow(w) }); len(sets) == 0 {
 			o.await(creation, creationWait)
-			began, running := o.began.Load(w)
-			later = running && t.Now().Sub(began.(time.Time)) < slowestCreation || o.awaitsDisks(w)
+			began, running := o.began.load(w)
+			later = running && t.Now().Sub(began) < slowestCreation || o.awaitsDisks(w) // before the look at the sets, so that no end is missed
 			sets, _ = o.assignable(w)
 		}
 	}
@@ -134,10 +146,10 @@ func (o *Openings) await(work *async.Flight, most time.Duration) {
 func (o *Openings) probe(name state.ServerID) *async.Flight {
 	c := o.sets.c
 	return o.probes.Start(name, func() error {
-		o.suspects.Store(name, c.term.Now().Add(slowestReport))
-		defer o.suspects.Delete(name)
+		o.suspects.store(name, c.term.Now().Add(slowestReport))
+		defer o.suspects.delete(name)
 		for tick := async.NewTicker(c.term.Clock, suspectWait); c.term.Tree.Serves(string(name)) && !c.askForReports([]state.ServerID{name}); {
-			if o.suspects.Store(name, time.Time{}); !tick.Next(c.term.Ctx) {
+			if o.suspects.store(name, time.Time{}); !tick.Next(c.term.Ctx) {
 				break
 			}
 		}
@@ -146,7 +158,7 @@ func (o *Openings) probe(name state.ServerID) *async.Flight {
 }
 
 func (o *Openings) isSuspect(name state.ServerID) bool {
-	_, is := o.suspects.Load(name)
+	_, is := o.suspects.load(name)
 	return is
 }
 
@@ -155,8 +167,8 @@ func (o *Openings) avoids(name state.ServerID) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	r, now := o.refusals[name], o.sets.c.term.Now()
-	from, suspect := o.suspects.Load(name)
-	return suspect && !from.(time.Time).After(now) || r.failures > 1 && r.until.After(now)
+	from, suspect := o.suspects.load(name)
+	return suspect && !from.After(now) || r.failures > 1 && r.until.After(now)
 }
 
 // awaitsDisks reports whether a set is only a matter of moments, because a suspect or the disks of a new machine are about to report.

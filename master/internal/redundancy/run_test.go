@@ -1,8 +1,11 @@
 package redundancy
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"weed/internal/cluster/space"
@@ -32,14 +35,14 @@ func TestEncodingReservesSpaceUntilItsShardsAreBuilt(t *testing.T) {
 	wantReserved("after the build", 0)
 }
 
-// closedSet records a set of 2+1 on servers that have reported. Only the first two have their columns.
-func closedSet(t *testing.T) (*termtest.Fixture, *Controller, *state.Set) {
+// closedSet records a set of 2+1 on servers that have reported. Only the first two have their columns, with so many fragments.
+func closedSet(t *testing.T, fragments uint64) (*termtest.Fixture, *Controller, *state.Set) {
 	f := termtest.New(t)
 	set := &state.Set{ID: 7, First: 1, Scheme: state.Scheme{Data: 2, Parity: 1}, State: state.ReadOnly}
 	for i := range 3 {
 		hb := wire.Heartbeat{URL: string(f.Join(fmt.Sprint("disk", i))), Max: 9, Full: true, Sequence: 1, Columns: true}
 		if set.Columns = append(set.Columns, state.Column{Holder: state.ServerID(hb.URL), Epoch: 1, Promised: 1}); i < 2 {
-			hb.Volumes = []wire.VolumeInfo{{ID: uint32(i + 1), Version: 3, FileCount: 1, Column: node.ColumnOf(set, 1, wire.ColumnClosed)}}
+			hb.Volumes = []wire.VolumeInfo{{ID: uint32(i + 1), Version: 3, FileCount: fragments, Column: node.ColumnOf(set, 1, wire.ColumnClosed)}}
 		}
 		if _, err := f.Tree.Heartbeat(f.Now(), &hb); err != nil {
 			t.Fatal(err)
@@ -54,7 +57,7 @@ func closedSet(t *testing.T) (*termtest.Fixture, *Controller, *state.Set) {
 }
 
 func TestSetHasNoStepsIfAHolderHasLeftSinceTheSurvey(t *testing.T) {
-	f, c, _ := closedSet(t)
+	f, c, _ := closedSet(t, 1)
 	servers := c.look()
 	if servers.Blind = false; len(c.decide(servers, c.find(setKey(1))).Steps) == 0 {
 		t.Fatal("the lost column is not rebuilt")
@@ -66,7 +69,7 @@ func TestSetHasNoStepsIfAHolderHasLeftSinceTheSurvey(t *testing.T) {
 }
 
 func TestSetIsClaimedOnlyAtRest(t *testing.T) {
-	_, c, set := closedSet(t)
+	_, c, set := closedSet(t, 1)
 	if c.Openings.claimAtRest(set.In(state.ReadOnly)) {
 		t.Error("a set is claimed whose record has changed")
 	}
@@ -76,12 +79,40 @@ func TestSetIsClaimedOnlyAtRest(t *testing.T) {
 }
 
 func TestDeposedLeaderTakesNoStepForASet(t *testing.T) {
-	f, c, set := closedSet(t)
+	f, c, set := closedSet(t, 1)
 	d := c.decide(c.look(), c.find(setKey(1)))
 	f.Lease.Yield()
-	for _, err := range []error{c.take(d, &plan.Step{Action: plan.CloseColumn}), c.Openings.takeReopening(&plan.Step{Record: set})} {
+	for _, err := range []error{c.take(d, &plan.Step{Action: plan.RecordSet, Record: set}), c.Sets.take(d.set, &plan.Step{Action: plan.RemoveSet}),
+		c.Openings.takeReopening(&plan.Step{Record: set})} {
 		if !errors.Is(err, node.ErrNoLeader) {
 			t.Error(err)
+		}
+	}
+}
+
+// obedient is volume servers that carry out each command for which the function returns nil.
+type obedient func(path string) error
+
+func (o obedient) GetJSON(_ context.Context, _, path string, _ any) error     { return o(path) }
+func (o obedient) PostJSON(_ context.Context, _, path string, _, _ any) error { return o(path) }
+
+// The deletion of an empty set takes six requests: each column is closed and reports, and then both report again.
+func TestSetIsNotRemovedAfterAnyFailedRequest(t *testing.T) {
+	for failing := range int32(7) {
+		f, c, _ := closedSet(t, 0)
+		var requests atomic.Int32
+		f.Orders = obedient(func(string) error {
+			if requests.Add(1) == failing {
+				return syscall.ETIMEDOUT
+			}
+			return nil
+		})
+		f.Pass(2 * f.Cfg.Pulse)
+		d := c.decide(c.look(), c.find(setKey(1)))
+		var err error
+		f.Do(func() { err = c.take(d, &d.Steps[0]) })
+		if removed := f.Machine.View().SetCount() == 0; removed != (failing == 0) || removed != (err == nil) {
+			t.Errorf("request %d fails, and removed is %t: %v", failing, removed, err)
 		}
 	}
 }
