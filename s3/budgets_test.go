@@ -1,9 +1,9 @@
 package s3
 
 import (
-	"io"
 	"context"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"strings"

@@ -44,7 +44,7 @@ type Server struct {
 	verifier *signature.Verifier
 	accounts *iam.Service
 	admin    *mcadmin.Service
-	ring     *keyring.Ring // may be nil
+	ring     *keyring.Ring     // may be nil
 	pages    *budget.Responses // see pagesAtOnce
 	metrics  *metrics
 	scrape   fasthttp.RequestHandler

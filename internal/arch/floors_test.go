@@ -68,7 +68,7 @@ var floors = []floor{
 	{packages: "internal/minio/...", may: []string{"internal/minio/...", "internal/meta/format", "internal/text/unpack", "s3/access", "s3/keyring", "s3/request", "s3/signature"},
 		tests: []string{"client", "internal/..."}},
 	// The judgement of health reads what clients of the masters get.
-	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/cluster/trustedtime", "internal/disk/roster", "internal/text/amount", "internal/text/spelling", "internal/text/termtext", "internal/wire"}},
+	{packages: "internal/cluster/problems", may: []string{"client", "internal/blob", "internal/cluster/space", "internal/cluster/trustedtime", "internal/disk/roster", "internal/task/pause", "internal/text/amount", "internal/text/spelling", "internal/text/termtext", "internal/wire"}},
 	{packages: "internal/cluster/capacity", may: []string{"internal/cluster/problems", "internal/text/amount", "internal/wire"}},
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
 	{packages: "internal/erasure/columnclient", may: []string{"client", "internal/blob", "internal/disk/iosched", "internal/erasure/...", "internal/wire"}},
@@ -85,7 +85,7 @@ var floors = []floor{
 	subject("ops", "text", "disk", "security", "http"),
 	subject("test", "disk"),
 
-	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/erasure", "internal/task/idlock", "internal/disk/reserve", "internal/disk/vfs"}, tests: []string{"replica", "replication"}},
+	{packages: "storage/...", may: []string{"storage/...", "internal/blob", "internal/crcmath", "internal/erasure", "internal/task/idlock", "internal/disk/reserve", "internal/disk/vfs"}, tests: []string{"replica", "replication"}},
 	{packages: "topology/...", may: []string{"topology/...", "internal/blob", "internal/wire"}},
 	{packages: "raftstore/...", may: []string{"raftstore/...", "internal/meta/badsector", "internal/wire", "internal/cluster/clusterid", "internal/disk", "internal/task/pause", "internal/disk/reserve", "internal/disk/vfs"}},
 	{packages: "replication/...", may: []string{"replication/...", "internal/blob"}},

@@ -187,7 +187,11 @@ func TestErasureByAnOperator(t *testing.T) {
 	t.Log("a missing shard is reported, and the shards go with their collection")
 	o.post("/vol/erasure/set?volumeId=ID&policy=2+1", http.StatusOK, "")
 	v = o.await(client.ErasureCoded, "2+1", 2)
-	down := o.c.Volumes[slices.IndexFunc(o.c.Volumes, func(s *testcluster.Server) bool { return s.Addr == v.Shards[2].Server })]
+	// A member would return with an orphan replica, which keeps its shard until an operator removes it.
+	down := o.c.Volumes[slices.IndexFunc(o.c.Volumes, func(s *testcluster.Server) bool {
+		isHolder := slices.ContainsFunc(v.Shards, func(shard client.ErasureShard) bool { return shard.Server == s.Addr })
+		return isHolder && len(files(t, s.Dir, fmt.Sprintf("cold_%d.dat", o.id))) == 0
+	})]
 	down.Term()
 	testcluster.WaitFor(t, "the volume is degraded", func() error {
 		if a := testcluster.Do(http.MethodGet, o.c.Masters[0].URL("/vol/status"), ""); !strings.Contains(string(a.Body), "it has 2 of its 3 shards") {
