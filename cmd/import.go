@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/cmd/internal/cli"
+	"weed/cmd/internal/diskset"
 	"weed/cmd/internal/node"
 	"weed/internal/cluster/capacity"
 	"weed/internal/minio"
@@ -121,7 +122,11 @@ func (f *importFlags) run(cmd *cobra.Command) error {
 // prepare reads the flags and their files. It makes no connection.
 func (f *importFlags) prepare() (im *importer.Import, key importer.Key, err error) {
 	im = &importer.Import{Report: &importer.Report{}, Buckets: cli.SplitList(f.buckets), Workers: f.workers, SkipETagCheck: f.skipETags}
-	for _, dir := range cli.SplitList(f.drives) {
+	dirs, err := diskset.Expand(cli.SplitList(f.drives))
+	if err != nil {
+		return nil, key, cli.BadValue("drives", err)
+	}
+	for _, dir := range dirs {
 		im.Drives = append(im.Drives, minio.Drive(dir))
 	}
 	if f.dryRun {

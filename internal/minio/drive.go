@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -44,35 +45,56 @@ func isFile(name string) bool {
 	return err == nil && !info.IsDir()
 }
 
-// Hides reports whether EachHidden finds a key.
-func (d Drive) Hides(bucket, key string) bool {
+// Drives has one drive of each erasure set. A key in one set may also hide keys in another set.
+type Drives []Drive
+
+// Have reports whether any drive has a key, in whatever format.
+func (all Drives) Have(bucket, key string) bool {
+	return slices.ContainsFunc(all, func(d Drive) bool {
+		_, err := os.Stat(filepath.Join(string(d), bucket, key))
+		return err == nil || isFile(d.metaOf(bucket, key))
+	})
+}
+
+// holderOf returns the index of the first drive with the xl.meta of a key, or -1.
+func (all Drives) holderOf(bucket, key string) int {
+	return slices.IndexFunc(all, func(d Drive) bool { return isFile(d.metaOf(bucket, key)) })
+}
+
+// Hide reports whether EachHidden finds a key.
+func (all Drives) Hide(bucket, key string) bool {
 	for above := path.Dir(strings.TrimSuffix(key, "/")); above != "." && above != "/"; above = path.Dir(above) {
-		if isFile(d.metaOf(bucket, above)) {
-			return isFile(d.metaOf(bucket, key))
+		if all.holderOf(bucket, above) >= 0 {
+			return all.holderOf(bucket, key) >= 0
 		}
 	}
 	return false
 }
 
-// EachHidden calls visit with each key of a bucket that is below another key.
-func (d Drive) EachHidden(ctx context.Context, bucket string, visit func(key string) error) error {
-	var walk func(name string, isBelowKey bool) error
-	walk = func(name string, isBelowKey bool) error {
-		isKey := name != "" && isFile(d.metaOf(bucket, name))
-		if isKey && isBelowKey {
+// EachHidden calls visit once with each key of a bucket that is below another key.
+func (all Drives) EachHidden(ctx context.Context, bucket string, visit func(on Drive, key string) error) error {
+	var walk func(drive int, name string, isBelowKey bool) error
+	walk = func(drive int, name string, isBelowKey bool) error {
+		holder := all.holderOf(bucket, name)
+		if holder == drive && isBelowKey {
 			key, hasSlash := strings.CutSuffix(name, slashMark)
 			if hasSlash {
 				key += "/"
 			}
-			if err := visit(key); err != nil {
+			if err := visit(all[drive], key); err != nil {
 				return err
 			}
 		}
-		return eachSubdirectory(ctx, filepath.Join(string(d), bucket, name), func(next string) error {
-			return walk(path.Join(name, next), isBelowKey || isKey)
+		return eachSubdirectory(ctx, filepath.Join(string(all[drive]), bucket, name), func(next string) error {
+			return walk(drive, path.Join(name, next), isBelowKey || holder >= 0)
 		})
 	}
-	return walk("", false)
+	for drive := range all {
+		if err := walk(drive, "", false); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // eachSubdirectory reads a directory in pages, because it may have millions of entries.

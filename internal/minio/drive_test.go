@@ -25,20 +25,22 @@ func twoVersions() []byte {
 var wantedVersions = []Version{{"abababab-abab-abab-abab-abababababab", time.Unix(0, 0xab<<40)}, {"null", time.Unix(0, 0)}}
 
 func TestDriveShowsTheKeysBelowOtherKeys(t *testing.T) {
-	d := Drive(t.TempDir())
-	hidden, listed := []string{"a/r/dir/", "a/r/s", "a/r/t/u"}, []string{"a/r", "a/", "a/r/", "a/rs", "b/xl.meta", "b/c"}
+	d, other := Drive(t.TempDir()), Drive(t.TempDir())
+	all := Drives{other, d, d}
+	testfiles.Write(t, other.metaOf("bkt", "t"), twoVersions())
+	hidden, listed := []string{"a/r/dir/", "a/r/s", "a/r/t/u", "t/q"}, []string{"a/r", "a/", "a/r/", "a/rs", "b/xl.meta", "b/c"}
 	for _, key := range slices.Concat(hidden, listed) {
 		testfiles.Write(t, d.metaOf("bkt", key), twoVersions())
 	}
 	testfiles.Write(t, filepath.Join(string(d), "bkt/a/r/uuid/part.1"), nil)
 	var found []string
-	err := d.EachHidden(t.Context(), "bkt", func(key string) error { found = append(found, key); return nil })
+	err := all.EachHidden(t.Context(), "bkt", func(_ Drive, key string) error { found = append(found, key); return nil })
 	if slices.Sort(found); err != nil || !slices.Equal(found, hidden) {
 		t.Errorf("%q: %v", found, err)
 	}
 	for i, key := range slices.Concat(hidden, listed) {
-		if got, err := d.Versions("bkt", key); err != nil || !slices.Equal(got, wantedVersions) || d.Hides("bkt", key) != (i < len(hidden)) {
-			t.Errorf("%s: hidden %t, with %v: %v", key, d.Hides("bkt", key), got, err)
+		if got, err := d.Versions("bkt", key); err != nil || !slices.Equal(got, wantedVersions) || all.Hide("bkt", key) != (i < len(hidden)) {
+			t.Errorf("%s: hidden %t, with %v: %v", key, all.Hide("bkt", key), got, err)
 		}
 	}
 	if d.CheckBucket("bkt") == nil {

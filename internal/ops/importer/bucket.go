@@ -20,7 +20,8 @@ type bucket struct {
 	settings *settings
 	stopped  bool // its versions could not be compared, so it stays read-only
 
-	reported sync.Map // the digests of the listed versions that the report names, and of their keys
+	reported sync.Map    // the digests of the listed versions that the report names, and of their keys
+	doubted  atomic.Bool // see pass.doubtDrives
 	// bareComposites says that the last checksum of unknown type was composite. A wrong guess costs a second download.
 	bareComposites atomic.Bool
 }
@@ -49,7 +50,7 @@ func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
 	case !b.exists && here.Finished && len(b.Buckets) == 0:
 		return deletedText, nil
 	case !b.exists:
-	case here.Finished && !here.Bucket.Importing: // a client may have created it again
+	case here.Finished && !here.Bucket.Importing && len(b.Buckets) == 0: // a client may have created it again
 		return finishedText, nil
 	case here.Bucket.ImportedFrom == "":
 		return "a bucket of this name exists here, and the import has not created it", nil

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"time"
 
 	"weed/filer/objects"
@@ -24,32 +23,36 @@ func (b *bucket) checkDrives() error {
 	return nil
 }
 
-func (b *bucket) isHiddenOn(drives []minio.Drive, key string) bool {
-	return slices.ContainsFunc(drives, func(d minio.Drive) bool { return d.Hides(b.name, key) })
+// doubtDrives reports, once for each bucket, a sign that keys stay hidden. No later run could bring them, so the import must not finish.
+// Before that, the source's writers could cause such a sign.
+func (p *pass) doubtDrives(text string) {
+	if p.Mode == Finish && !p.doubted.Swap(true) {
+		p.Report.Differs(p.String(), text)
+	}
+}
+
+// handListed is hand for the keys of the source's listing.
+func (p *pass) handListed(ctx context.Context, there, here []version) error {
+	if p.deep && p.Drives != nil && len(there) > 0 && !p.Drives.Have(p.name, there[0].Key) {
+		p.doubtDrives("the directories of -drives lack some of its keys, so they may also lack keys that the source does not list. " +
+			"Name a current drive of each erasure set, in all pools")
+	}
+	return p.hand(ctx, there, here)
 }
 
 // hidden hands out the keys that only the drives show.
 func (p *pass) hidden(ctx context.Context) error {
-	for i, d := range p.Drives {
-		err := d.EachHidden(ctx, p.name, func(key string) error {
-			if p.isHiddenOn(p.Drives[:i], key) {
-				return nil
-			}
-			here, err := ofKey(p.stored(ctx, key), key)
-			if err != nil {
-				return err
-			}
-			there, err := p.findHidden(ctx, d, key, here)
-			if err != nil || there == nil { // the first step has checked the stored versions
-				return err
-			}
-			return p.hand(ctx, there, here)
-		})
+	return p.Drives.EachHidden(ctx, p.name, func(on minio.Drive, key string) error {
+		here, err := ofKey(p.stored(ctx, key), key)
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		there, err := p.findHidden(ctx, on, key, here)
+		if err != nil || there == nil { // the first step has checked the stored versions
+			return err
+		}
+		return p.hand(ctx, there, here)
+	})
 }
 
 // findHidden returns the versions of a key that the drive names, and that the source confirms.

@@ -38,7 +38,7 @@ type Import struct {
 	// Unlisted has the keys of each bucket that the source does not list.
 	Unlisted map[string][]string
 	// Drives are directories of a MinIO, on which the import finds such keys itself.
-	Drives  []minio.Drive
+	Drives  minio.Drives
 	Workers int
 	// SkipETagCheck is for a source whose ETags are no digests of the contents.
 	SkipETagCheck bool

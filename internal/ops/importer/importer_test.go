@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -14,7 +15,9 @@ import (
 	"pgregory.net/rapid"
 
 	"weed/filer/objects"
+	"weed/internal/minio"
 	"weed/internal/test/seeded"
+	"weed/internal/test/testfiles"
 )
 
 // TestRunsFollowTheSource changes the source between runs, also in the middle of a key's history, and lets some reads fail.
@@ -156,6 +159,22 @@ func TestNamedKeysAreImportedWithoutAListing(t *testing.T) {
 	w.keys["r/s"][1].tag = "changed"
 	w.want(Finish, `key "r/s": the source does not list it, so its older versions can't be found`, named)
 	w.wantSame()
+}
+
+func TestImportDoesNotFinishWithoutTheRightDrives(t *testing.T) {
+	w := newWorld(t)
+	w.add("r", fakeVersion{content: "listed"})
+	hidden := w.add("r/s", fakeVersion{content: "hidden"})
+	w.want(Copy, "")
+	hidden.unlisted, w.source.isMinIO = true, true
+	other := t.TempDir()
+	testfiles.Write(t, filepath.Join(other, ".minio.sys/format.json"), nil)
+	testfiles.Write(t, filepath.Join(other, "photos/else/xl.meta"), nil)
+	for want, drives := range map[string]minio.Drives{"newer such keys": nil, "lack some of its keys": {minio.Drive(other)}} {
+		if _, report, err := w.run(Finish, "", func(im *Import) { im.Drives = drives }); !errors.Is(err, ErrNotFinished) || !strings.Contains(report, want) {
+			t.Errorf("%v, want %q in\n%s", err, want, report)
+		}
+	}
 }
 
 func TestContentsAreVerified(t *testing.T) {

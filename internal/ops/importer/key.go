@@ -176,6 +176,9 @@ func (p *pass) checkUnlisted(ctx context.Context, here *version) (removed bool, 
 	if err != nil {
 		return false, err
 	}
+	if p.Source.isMinIO && p.Drives == nil && p.Unlisted == nil {
+		p.doubtDrives("it has keys that the source does not list, and newer such keys come only with -drives")
+	}
 	now.Generation, now.Previous, now.Born = here.Generation, here.Previous, here.Born
 	return false, p.bring(ctx, now.timedLike(here), here)
 }

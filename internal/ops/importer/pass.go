@@ -27,7 +27,7 @@ type pass struct {
 
 func (p *pass) run(ctx context.Context) error {
 	p.held = semaphore.NewWeighted(maxVersions)
-	steps := []func(context.Context) error{func(ctx context.Context) error { return p.join(ctx, p.listed(ctx, ""), p.hand) }, p.hidden, p.unlisted}
+	steps := []func(context.Context) error{func(ctx context.Context) error { return p.join(ctx, p.listed(ctx, ""), p.handListed) }, p.hidden, p.unlisted}
 	if p.compares && p.settings.versioned() {
 		steps = append(steps, p.witness)
 	}
@@ -115,7 +115,7 @@ func (p *pass) hand(ctx context.Context, there, here []version) error {
 // unlisted hands out the keys that the operator has named.
 func (p *pass) unlisted(ctx context.Context) error {
 	for _, key := range p.Unlisted[p.name] {
-		if p.isHiddenOn(p.Drives, key) { // all its versions have come
+		if p.Drives.Hide(p.name, key) { // all its versions have come
 			continue
 		}
 		here, err := ofKey(p.stored(ctx, key), key)

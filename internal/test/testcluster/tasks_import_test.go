@@ -56,8 +56,8 @@ func taskFromMinIO(t *testing.T, _ string) {
 	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", r.blocks[1])
 	r.run("Copied 5 versions", `old() { aws --endpoint-url=$OLD s3 "$@"; }`, "for key in r r/s r/s; do echo $key | old cp - s3://history/$key; done",
 		"old rm s3://history/r/s", strings.Replace(r.blocks[4], "/mnt/drive1", old.Drive, 1))
-	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", "weed import -from=$OLD -drives="+old.Drive+","+old.Drive)
-	r.run("no bucket was opened", "if "+r.blocks[2]+"then exit 1; fi", `grep 'differs: bucket "history": left out: its lifecycle rule' report.txt`,
+	r.run("Copied 0 versions with 0 B, changed 0 and removed 0", "weed import -from=$OLD -drives="+old.Drive)
+	r.run("no bucket was opened", "if "+strings.TrimSpace(r.blocks[2])+" -drives="+old.Drive+"; then exit 1; fi", `grep 'differs: bucket "history": left out: its lifecycle rule' report.txt`,
 		"grep 'note: policy readwrite: allows less' report.txt", "test $(grep -c -v ^note: report.txt) = 1",
 		app, "signed 403 -X PUT -d x $NEW/photos/new")
 	r.run("The import has finished", strings.TrimSpace(r.blocks[3])+" -drives="+old.Drive)
