@@ -2,7 +2,6 @@ package leadership
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 	"syscall"
@@ -11,7 +10,6 @@ import (
 
 	"weed/internal/test/seeded"
 	"weed/internal/wire"
-	"weed/master/internal/compaction"
 	"weed/master/internal/node"
 	"weed/master/internal/plan"
 	"weed/master/state"
@@ -172,21 +170,6 @@ func TestEmptySetStaysForAPutInFlight(t *testing.T) {
 	if s.rest(); s.Machine.View().SetOf(1) == nil {
 		t.Errorf("a set with a stripe is deleted\n%s", s)
 	}
-}
-
-func TestColumnThatIsBeingMovedIsNotVacuumed(t *testing.T) {
-	t.Parallel()
-	s := newStripedStore(t, 1, equal(5, 8))
-	s.fillTo(s.limit)
-	if err := s.beginDrain(s.byName[string(s.Machine.View().SetOf(1).Columns[0].Holder)]); err != nil {
-		t.Fatal(err)
-	}
-	s.Pass(s.Cfg.Pulse / 2)
-	s.Do(func() {
-		if err := s.leader.Redundancy.Vacuum(compaction.Volume{ID: 1}); !errors.Is(err, node.ErrBusy) {
-			t.Error(err)
-		}
-	})
 }
 
 func TestSetThatFailsToReopenStaysClosed(t *testing.T) {

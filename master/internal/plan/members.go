@@ -21,7 +21,7 @@ func (m *Member) in(code *state.Code) bool {
 	return m.Reported && m.CompactFloor == code.Floor && m.CompactRevision == code.Revision
 }
 
-// After reports whether the member's log was compacted after another member's log.
+// after reports whether the member's log was compacted after another member's log.
 func (m *Member) after(other *Member) bool {
 	return m.CompactFloor > other.CompactFloor || m.CompactFloor == other.CompactFloor && m.CompactRevision > other.CompactRevision
 }

@@ -116,3 +116,14 @@ func TestSetIsNotRemovedAfterAnyFailedRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestColumnIsNotVacuumedDuringItsRepair(t *testing.T) {
+	_, c, set := closedSet(t, 1)
+	c.Sets.write(set.With(2, state.Column{Holder: "disk2", Epoch: 1, Promised: 2, Target: "disk2"}))
+	c.begin(&decision{key: setKey(1)}, &plan.Step{Action: plan.CompleteColumn, Position: 1})
+	for position, want := range []error{nil, node.ErrBusy, node.ErrBusy} {
+		if _, err := c.admitVacuum(set.VolumeID(position)); !errors.Is(err, want) {
+			t.Errorf("position %d: %v", position, err)
+		}
+	}
+}
