@@ -89,7 +89,7 @@ var plantedBugs = map[string]func(*Facts) Outlook{
 }
 
 // firstSeeds lets the search for a rare bug begin where the bug was last found. That only saves time.
-var firstSeeds = map[string]uint64{"a draft is used before it is on record": 141, "a code is retired while a new member is seeded": 694}
+var firstSeeds = map[string]uint64{"a draft is used before it is on record": 293, "a code is retired while a new member is seeded": 694}
 
 func TestSimulatorFindsPlantedBugs(t *testing.T) {
 	thin.Omit(t)

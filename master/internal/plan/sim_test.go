@@ -458,7 +458,7 @@ func (s *sim) checkRest() error {
 	}
 	draining := slices.ContainsFunc(s.servers, func(at *simServer) bool { return at.Draining })
 	switch {
-	case policy.Mode == state.Copies || s.files == 0:
+	case policy.Mode == state.Copies || s.files == 0 || code.ID == 0 && f.nearlyEmpty():
 		if record.Sealed || v.Placement != s.asked || f.first(func(m *Member) bool { return m.Code != 0 }) != nil {
 			return errors.New("the volume is not back to its copies")
 		}
@@ -480,7 +480,7 @@ func (s *sim) checkRest() error {
 func TestSimulator(t *testing.T) {
 	thin.Omit(t)
 	seen := map[string]int{}
-	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{0}}.Run(t, func(t *testing.T, seed uint64) {
+	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{223, 0}}.Run(t, func(t *testing.T, seed uint64) {
 		s := newSim(seed, decideCode, seen)
 		if err := s.run(); err != nil {
 			t.Fatalf("%v\n%s\n%s", err, strings.Join(s.trace[max(0, len(s.trace)-25):], "\n"), &s.world)
