@@ -212,7 +212,7 @@ debian-packages:
 	.ci/debian-packages
 
 # 0.6.0 is the last release that knows no stripes.
-cluster-tools: $(lastword $(RELEASE_BINARIES)) $(CACHE)/weed-0.6.0/weed
+cluster-tools: $(lastword $(RELEASE_BINARIES)) $(CACHE)/weed-0.6.0/weed $(CACHE)/weed-0.7.0/weed
 	$(GO) mod download
 	$(GO) -C tools/slowdisk mod download
 

@@ -154,7 +154,7 @@ func lifeParts() []*part {
 		steps: lives("directory", "disks", "survive", "machines", "machines-with-disks", "postgres", "two-sites"),
 	}, {
 		name: "life-fixed", about: "the lives with fixed steps", tools: "cluster-tools",
-		steps: append(lives("scrub", "full", "metadata", "identity", "word"), &step{name: "the short life", tier: integration, picks: in(dir, "*")}),
+		steps: append(lives("scrub", "full", "metadata", "identity", "word", "narrow"), &step{name: "the short life", tier: integration, picks: in(dir, "*")}),
 	}, {
 		name: "life-plants", about: "a planted bug for each check of the life", tools: "cluster-tools",
 		steps: []*step{target("life-plants", long, dir+"/TestPlants")},
