@@ -2,6 +2,7 @@ package group
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -66,10 +67,14 @@ func (b *beginning) step(ctx context.Context) bool {
 	return err == nil
 }
 
-// Outdated implements format.Census for the members and their clients.
+// Outdated implements format.Census for the members and their clients. A peer that does not respond is an error. If it counted as older,
+// a first start on a busy machine would leave the store without stripes.
 func (b *beginning) Outdated(ctx context.Context, to format.Number) ([]string, error) {
-	outdated, err := b.replica.Outdated(ctx, to)
-	return append(outdated, b.olderClients(to)...), err
+	unknown, older := b.replica.census(ctx, to)
+	if len(unknown) > 0 {
+		return nil, errors.New(strings.Join(unknown, "; "))
+	}
+	return append(older, b.olderClients(to)...), nil
 }
 
 func (b *beginning) wait(reason string) {

@@ -100,6 +100,19 @@ func TestNewGroupServesOnlyInTheLatestFormat(t *testing.T) {
 	}
 }
 
+func TestSlowPeerIsNoOlderPeer(t *testing.T) {
+	var probes atomic.Int32
+	members := startProbed(t, func() (io.Reader, error) {
+		if probes.Add(1) == 3 { // the first round has reached both peers
+			return nil, errors.New("late")
+		}
+		return nil, nil
+	})
+	if got := firstFormat(t, members[0]); got != format.Latest {
+		t.Errorf("format %d", got)
+	}
+}
+
 func TestNewGroupWithAnOlderMemberKeepsTheFirstFormat(t *testing.T) {
 	// Release 0.3.0 sets the bytes of its abilities to zero.
 	members := startProbed(t, func() (io.Reader, error) { return strings.NewReader(string(make([]byte, 64))), nil })
