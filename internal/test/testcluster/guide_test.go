@@ -166,3 +166,10 @@ func guideUpgrade(t *testing.T, page string) {
 	h.server.Restart()
 	h.run("", h.block(page, "-synced"), h.hasFilm())
 }
+
+// guideHardware has nothing to type. It fails when the page gets a command.
+func guideHardware(t *testing.T, page string) {
+	if strings.Contains(projectFile(t, page), "```") {
+		t.Errorf("%s has commands now: type them here", page)
+	}
+}

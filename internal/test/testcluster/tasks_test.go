@@ -141,6 +141,7 @@ func TestTasks(t *testing.T) {
 		"docs/tasks/website.md":        taskWebsite,
 
 		"docs/guide/start.md":          guideStart,
+		"docs/guide/hardware.md":       guideHardware,
 		"docs/guide/disks.md":          guideDisks,
 		"docs/guide/network.md":        guideNetwork,
 		"docs/guide/three-machines.md": guideThreeMachines,

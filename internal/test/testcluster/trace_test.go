@@ -58,7 +58,7 @@ func taskSomethingIsWrong(t *testing.T, page string) {
 	r.run("no targets", limitedKey, keyWorks(s3), r.blocks[0],
 		"while sleep 0.3; do status 403 "+s3+"/photos/a; AWS_SECRET_ACCESS_KEY=wrong signed 403 "+s3+"/photos/a; done & trap \"kill $!\" EXIT",
 		trace(1, "no statement"), trace(2, "| host:"), trace(4, "metadata"), `for pid in "${traces[@]}"; do wait $pid; done`,
-		r.blocks[3], r.blocks[5], retried(r.blocks[6]), retried(r.blocks[7]), r.blocks[8], r.blocks[9])
+		r.blocks[3], r.blocks[5], retried(r.blocks[6]), retried(r.blocks[7]), retried(r.blocks[8]), r.blocks[9])
 }
 
 func taskTLS(t *testing.T, page string) {
