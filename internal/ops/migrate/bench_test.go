@@ -20,7 +20,7 @@ import (
 	"weed/internal/test/seeded"
 )
 
-// BenchmarkMove measures the figures of docs/reference/databases.md. Run it with -benchtime=1x -v.
+// BenchmarkMove measures the figures of docs/reference/move-metadata.md. Run it with -benchtime=1x -v.
 func BenchmarkMove(b *testing.B) {
 	ctx := b.Context()
 	stores := []migrate.Side{
