@@ -88,8 +88,8 @@ func UnusedBuckets(p settings.Process) string {
 	if buckets == "" {
 		return ""
 	}
-	return `MINIO_DEFAULT_BUCKETS is not used without MinIO's command line. In a Compose file, write "command: server /data --console-address :9001", ` +
-		"and mount the volume at /data. Or add -s3.buckets=" + cli.ForShell(buckets)
+	return `MINIO_DEFAULT_BUCKETS is not used without MinIO's command line. A Compose file for Bitnami's image needs our compat image: ` +
+		"see docs/tasks/minio-compose.md. Or add -s3.buckets=" + cli.ForShell(buckets)
 }
 
 // allowOrigins lets all pages use the buckets, as MinIO does, unless the user has named origins.

@@ -18,6 +18,7 @@ import (
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/raftstore"
+	"weed/storage"
 )
 
 // checkDirs makes sure that a server can use the directories that its flags name, before it starts. It creates none: they
@@ -120,6 +121,8 @@ func checkDir(path string) error {
 	} else if err == nil {
 		if err = unix.Faccessat(unix.AT_FDCWD, at, unix.W_OK|unix.X_OK, unix.AT_EACCESS); err != nil {
 			err = fmt.Errorf("user %d can't write to %s: %w%s", os.Geteuid(), at, err, chownAdvice(path, err))
+		} else if at == filepath.Clean(path) {
+			err = checkOwner(path)
 		}
 	}
 	if err != nil && at != filepath.Clean(path) {
@@ -128,13 +131,21 @@ func checkDir(path string) error {
 	return err
 }
 
+// checkOwner refuses another user's store in a directory that a whole group can write to, such as a volume of the image.
+func checkOwner(dir string) error {
+	if err := unix.Faccessat(unix.AT_FDCWD, filepath.Join(dir, storage.LockName), unix.W_OK, unix.AT_EACCESS); errors.Is(err, unix.EACCES) {
+		return fmt.Errorf("user %d can't write to the files in %s: %w%s", os.Geteuid(), dir, err, chownAdvice(dir, err))
+	}
+	return nil
+}
+
 // chownAdvice returns the command that gives a directory to this process's user, or "" if the error has another cause. It names numbers,
 // because the host of a container does not know the container's users.
 func chownAdvice(path string, err error) string {
 	if !errors.Is(err, fs.ErrPermission) {
 		return ""
 	}
-	const onHost = " (for a container, on the host's directory)"
+	const onHost = " (for a container, on the host's directory, which docker volume inspect shows for a named volume)"
 	if _, missing := os.Stat(path); missing != nil {
 		return fmt.Sprintf(": run install -d -o %d -g %d %s%s", os.Geteuid(), os.Getegid(), cli.ForShell(path), onHost)
 	}

@@ -163,6 +163,9 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		bind, _ := cmd.Flags().GetString("ip.bind")
 		warnUnreachable(logger, cli.PlainHost(ip), cli.PlainHost(bind), httpx.OwnAddresses())
 	}
+	if common.wholeStore {
+		warnOfContainer(cmd.Flags(), logger)
+	}
 	if cmd.Name() != "s3" {
 		hasS3, _ := cmd.Flags().GetBool("s3") // false for a server without that flag
 		common.warnOpen(hasS3, logger)

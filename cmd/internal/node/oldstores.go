@@ -27,7 +27,8 @@ func checkNoMinIO(dir string) error {
 		}
 	}
 	return fmt.Errorf("%s holds the data of MinIO, which weed can't read in place. Start MinIO on it again, start weed on an empty directory, and copy with "+
-		"weed import -from=http://MINIO:9000. Then stop the writers, and repeat that with -finish: see docs/tasks/from-minio.md", dir)
+		"weed import -from=http://MINIO:9000. Then stop the writers, and repeat that with -finish: see docs/tasks/from-minio.md. "+
+		"A Compose file can do all that: see docs/tasks/minio-compose.md", dir)
 }
 
 // warnOfSeaweedFS reports the metadata and the settings of SeaweedFS's filer, when a filer or a gateway begins with an empty store in dir.

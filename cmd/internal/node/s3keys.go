@@ -139,5 +139,5 @@ func (k *gatewayKeys) hand(key s3.Key) {
 		k.log.Warn("a first key for S3 clients was created, but not written to a file: a command shows it", "accessKey", key.AccessKey, "command", again, "err", err)
 		return
 	}
-	k.log.Info("a first key for S3 clients was created and written to a file", "accessKey", key.AccessKey, "file", path)
+	k.log.Info("a first key for S3 clients was created: a command shows it, and a file has it", "accessKey", key.AccessKey, "command", again, "file", path)
 }

@@ -422,7 +422,7 @@ func (c *claims) clean(ctx context.Context, all bool) error {
 // once. Otherwise claims are released when they expire.
 func (s *Store) cleanClaims(ctx context.Context) {
 	wait := time.Duration(0)
-	stuck := outage.New(s.cfg.Log, 0, "reservations of stopped filers were not released: trying again", "reservations of stopped filers are released")
+	stuck := outage.New(s.cfg.Log, outage.Grace, "reservations of stopped filers were not released: trying again", "reservations of stopped filers are released")
 	for all := s.cfg.Alone; ; {
 		if !pause.For(ctx, wait) {
 			return

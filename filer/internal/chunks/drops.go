@@ -76,7 +76,7 @@ func (d *dropper) run(ctx context.Context) {
 	wait := time.Duration(0)
 	timer := time.NewTimer(0) // start with the drops that an earlier process left
 	defer timer.Stop()
-	stuck := outage.New(d.owner.cfg.Log, 0, "unused chunks were not deleted: trying again", "unused chunks are deleted")
+	stuck := outage.New(d.owner.cfg.Log, outage.Grace, "unused chunks were not deleted: trying again", "unused chunks are deleted")
 	for {
 		select {
 		case <-ctx.Done():
@@ -270,7 +270,7 @@ func (s *Store) sweepAll(ctx context.Context) {
 	wait := time.Duration(0)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
-	stuck := outage.New(s.cfg.Log, 0, "removed directories were not cleaned up: trying again", "removed directories are cleaned up")
+	stuck := outage.New(s.cfg.Log, outage.Grace, "removed directories were not cleaned up: trying again", "removed directories are cleaned up")
 	for {
 		select {
 		case <-ctx.Done():

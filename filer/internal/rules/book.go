@@ -13,6 +13,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/task/outage"
 	"weed/internal/task/pause"
 )
 
@@ -66,13 +67,11 @@ func (b *Book) Read(ctx context.Context) error {
 
 // Follow polls the store for rules that other filers set, until ctx ends.
 func (b *Book) Follow(ctx context.Context) {
-	failed := false
+	stale := outage.New(b.log, outage.Grace, "the rules were not read: the previous rules stay in effect", "the rules are read again")
 	for {
-		err := b.Read(ctx)
-		if err != nil && !failed && ctx.Err() == nil {
-			b.log.Warn("the rules were not read: the previous rules stay in effect", "error", err)
+		if err := b.Read(ctx); ctx.Err() == nil {
+			stale.Note(err)
 		}
-		failed = err != nil
 		if !pause.For(ctx, rulesEvery) {
 			return
 		}

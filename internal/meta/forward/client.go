@@ -282,6 +282,6 @@ func (m *members) noLeader() error {
 	for _, address := range slices.Sorted(maps.Keys(m.failures)) {
 		fmt.Fprintf(&why, "; %s: %s", address, m.failures[address])
 	}
-	return fmt.Errorf("%w: the machines that keep the metadata have no leader: a majority of -peers must run, and all of them for the first start%s",
+	return fmt.Errorf("%w: the servers that keep the metadata have no leader: a majority of them must run, and all of them for the first start%s",
 		store.ErrUnavailable, why.String())
 }

@@ -100,14 +100,14 @@ type unit func(ctx context.Context, name string) error
 func (r *partRestore) from(ctx context.Context, names *repo.Names) (err error) {
 	dir, err := os.MkdirTemp("", "weed-restore-")
 	if err != nil {
-		return err
+		return fmt.Errorf("unpack the point's metadata: %w: set TMPDIR to a directory that can be written, or give the container a volume at /tmp", err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	err = r.source.writeStore(ctx, dir, names, func(t kv.Table) bool {
 		return t == kv.Settings || r.Path != "" && t == kv.Tree || t == kv.Buckets || r.Bucket != "" && (t == kv.Rows || t == kv.Bodies)
 	})
 	if err != nil {
-		return err
+		return fmt.Errorf("unpack the point's metadata into %s (TMPDIR chooses that place): %w", dir, err)
 	}
 	saved, err := bolt.Open(dir, store.Options{FIDs: filer.FIDs})
 	if err != nil {
