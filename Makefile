@@ -96,8 +96,12 @@ NFPM := $(CACHE)/nfpm-$(NFPM_VERSION)/nfpm
 ARCHITECTURES ?= amd64 arm64
 
 .PHONY: packages
-packages: $(NFPM) ## [Releases] build deb, rpm, tar and container image for ARCHITECTURES (amd64 and arm64) into ./dist
+packages: $(NFPM) ## [Releases] build deb, rpm, tar and both container images for ARCHITECTURES (amd64 and arm64) into ./dist
 	deploy/packages.sh $(NFPM) dist $(ARCHITECTURES)
+
+.PHONY: images
+images: build ## [Releases] build only the two container images, for this machine's architecture, into ./dist
+	deploy/images.sh $(BIN) "$$($(BIN) version | cut -d' ' -f2)" $(shell $(GO) env GOARCH) dist
 
 $(NFPM):
 	GOBIN=$(dir $(NFPM)) $(GO) install github.com/goreleaser/nfpm/v2/cmd/nfpm@$(NFPM_VERSION)
@@ -111,7 +115,7 @@ releases: $(RELEASE_BINARIES) ## [Tools] build the binaries of all releases into
 
 .PHONY: packages-test
 packages-test: ARCHITECTURES = $(shell $(GO) env GOARCH)
-packages-test: packages $(RELEASE_BINARIES) ## [Releases] try the deb in a bare Debian, the upgrades, the image and the compose files; needs root and what deploy/test.sh names
+packages-test: packages $(RELEASE_BINARIES) ## [Releases] try the deb in a bare Debian, and the upgrades; needs root and what deploy/test.sh names
 	deploy/test.sh dist $(CACHE) $(RELEASES)
 
 VM_IMAGE ?= $(CACHE)/vm-image
@@ -152,11 +156,11 @@ CACHED_HELM := $(CACHE)/helm-$(HELM_VERSION)/bin/helm
 HELM ?= $(or $(shell command -v helm),$(CACHED_HELM))
 
 .PHONY: helm-test
-helm-test: build $(filter $(CACHED_HELM),$(HELM)) ## [Releases] lint and render the Helm chart, and run its commands and probes as processes; needs python3-yaml, and root or user namespaces
+helm-test: build $(filter $(CACHED_HELM),$(HELM)) ## [Releases] lint and render the Helm chart; needs python3-yaml
 	/usr/bin/python3 deploy/test/helm.py $(HELM) $(BIN)
 
 KUBERNETES_VERSION := 1.34.3
-KUBERNETES := $(CACHE)/kubernetes-$(KUBERNETES_VERSION)
+KUBERNETES := $(CACHE)/kubernetes-node-$(KUBERNETES_VERSION)
 
 .PHONY: kubernetes-test
 kubernetes-test: $(KUBERNETES)/bin/kube-apiserver $(filter $(CACHED_HELM),$(HELM)) ## [Releases] install and upgrade the Helm chart at a real API server on loopback, which the first run installs with micromamba; needs root and the git history
@@ -164,7 +168,21 @@ kubernetes-test: $(KUBERNETES)/bin/kube-apiserver $(filter $(CACHED_HELM),$(HELM
 
 $(KUBERNETES)/bin/kube-apiserver:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, see https://mamba.readthedocs.io" >&2; exit 1; }
-	micromamba create -q -y -p $(KUBERNETES) -c conda-forge kubernetes-server=$(KUBERNETES_VERSION) kubernetes-client=$(KUBERNETES_VERSION) etcd
+	micromamba create -q -y -p $(KUBERNETES) -c conda-forge kubernetes-{server,node,client}=$(KUBERNETES_VERSION) etcd
+
+ENGINE := $(CACHE)/engine-1
+DOCKER_TESTS ?= image shapes move cluster disks
+
+.PHONY: docker-test
+docker-test: images stores $(ENGINE)/compose ## [Releases] run both images, our Compose files and those for MinIO under a Docker engine of their own; needs root
+	deploy/test/engine/run.sh docker $(DOCKER_TESTS:%=deploy/test/engine/%.sh)
+
+.PHONY: kubelet-test
+kubelet-test: images $(lastword $(RELEASE_BINARIES)) $(ENGINE)/compose $(KUBERNETES)/bin/kube-apiserver $(filter $(CACHED_HELM),$(HELM)) ## [Releases] run the Helm chart under a kubelet of its own, and upgrade it from the last release with traffic; needs root
+	PATH="$(KUBERNETES)/bin:$(dir $(HELM)):$$PATH" deploy/test/engine/run.sh kubelet deploy/test/engine/chart-{upgrade,grow,disks}.sh
+
+$(ENGINE)/compose:
+	deploy/test/engine/fetch.sh $(ENGINE)
 
 $(CACHED_HELM):
 	@command -v micromamba >/dev/null || { echo "Helm is missing: install it from https://helm.sh, or install micromamba" >&2; exit 1; }

@@ -18,20 +18,21 @@ x-server: &server
   healthcheck: {test: [CMD, weed, health], interval: 10s, timeout: 5s, start_period: 1m}
 
 # Servers know each other by name, because a container may get another address at each start.
+# They listen on all interfaces, because with a second network a name has two addresses.
 services:
   weed1:
     <<: *server
-    command: server -dir=/data -ip=weed1 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed1 -ip.bind=0.0.0.0 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
     volumes: ["weed1:/data"]
     ports: ["127.0.0.1:8333:8333", "127.0.0.1:8888:8888", "127.0.0.1:9333:9333"]
   weed2:
     <<: *server
-    command: server -dir=/data -ip=weed2 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed2 -ip.bind=0.0.0.0 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
     volumes: ["weed2:/data"]
     ports: ["127.0.0.1:8334:8333", "127.0.0.1:8889:8888", "127.0.0.1:9334:9333"]
   weed3:
     <<: *server
-    command: server -dir=/data -ip=weed3 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
+    command: server -dir=/data -ip=weed3 -ip.bind=0.0.0.0 -peers=weed1,weed2,weed3 -s3 -filer -readTokens
     volumes: ["weed3:/data"]
     ports: ["127.0.0.1:8335:8333", "127.0.0.1:8890:8888", "127.0.0.1:9335:9333"]
 

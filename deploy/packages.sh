@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes the release files in a directory: for amd64 and arm64 a tar file of the static binary, a deb, an rpm and a
-# container image. It needs Go and nfpm, no Docker and no root.
+# Makes the release files in a directory: for amd64 and arm64 a tar file of the static binary, a deb, an rpm and two
+# container images. It needs Go, nfpm and apt-get, no Docker and no root.
 # Usage: deploy/packages.sh NFPM DIRECTORY [ARCHITECTURE...]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -22,8 +22,6 @@ SOURCE_DATE_EPOCH=$(git log -1 --format=%ct)
 PACKAGE_REVISION=$(date -u -d "@$SOURCE_DATE_EPOCH" +%Y%m%d.%H%M%S)
 export SOURCE_DATE_EPOCH PACKAGE_VERSION PACKAGE_REVISION
 
-(cd deploy/image && go build -o "$work/image" .)
-
 for ARCH in ${architectures[*]}; do
 	export ARCH STAGE=$work/$ARCH
 	make --no-print-directory install BIN="$work/weed" SUDO_USER=nobody DESTDIR="$STAGE" PREFIX=/usr >/dev/null
@@ -36,7 +34,6 @@ for ARCH in ${architectures[*]}; do
 	name=weed-$PACKAGE_VERSION-linux-$ARCH
 	tar -C "$STAGE/usr" --transform "s,^,$name/," --sort=name --owner=0 --group=0 --numeric-owner --mtime="@$SOURCE_DATE_EPOCH" \
 		-czf "$out/$name.tar.gz" bin share
-	"$work/image" -binary="$STAGE/usr/bin/weed" -arch="$ARCH" -version="$PACKAGE_VERSION" -time="$SOURCE_DATE_EPOCH" \
-		-out="$out/weed-$PACKAGE_VERSION-image-$ARCH.tar"
+	deploy/images.sh "$STAGE/usr/bin/weed" "$PACKAGE_VERSION" "$ARCH" "$out"
 done
 ls -l "$out"

@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # Tries what packages.sh has last put into a directory: the deb in a bare Debian under the unit's system call filter, alone and as a cluster,
-# the upgrades from earlier releases, the container image and the compose files. Needs root, mmdebstrap, jq, systemd-analyze,
-# python3-seccomp, python3-yaml and loop devices, but no running systemd and no Docker.
+# and the upgrades from earlier releases. Needs root, mmdebstrap, jq, systemd-analyze,
+# python3-seccomp and loop devices, but no running systemd.
 # Usage: deploy/test.sh DIRECTORY CACHE RELEASE..., where CACHE/weed-RELEASE/weed is the binary of a release, and the latest release comes last.
 set -euo pipefail
 umask 022 # the servers are not root
 
 newest() { realpath "$(ls -t "$@" | sed -n 1p)"; }
 arch=$(go env GOARCH)
-deb=$(newest "$1"/weed_*_"$arch".deb) image=$(newest "$1"/weed-*-image-"$arch".tar)
+deb=$(newest "$1"/weed_*_"$arch".deb)
 cache=$(realpath "$2") releases=("${@:3}")
 cd "$(dirname "${BASH_SOURCE[0]}")"
 work=$(mktemp -d)
@@ -43,18 +43,5 @@ part rolling "$work/debian" /opt/weed-0.2.0
 for release in "${releases[@]: -3}"; do
 	part upgrade-last "$work/debian" "/opt/weed-$release"
 done
-
-mkdir -m 755 "$work/image" "$work/root"
-tar -C "$work/image" -xf "$image"
-blob() { echo "$work/image/blobs/sha256/${1#sha256:}"; }
-manifest=$(blob "$(jq -r '.manifests[0].digest' "$work/image/index.json")")
-config=$(blob "$(jq -r .config.digest "$manifest")")
-tar -C "$work/root" -xzf "$(blob "$(jq -r '.layers[0].digest' "$manifest")")"
-part compose "$work/root" "$config"
-cp -a "$work/root" "$work/minio"
-part minio "$work/minio" "$config"
-cp -a "$work/root" "$work/disks"
-part image-disks "$work/disks" "$config"
-part image "$work/root" "$config"
 
 echo "all work"

@@ -26,6 +26,7 @@ jobs:
           - blobs
           - commands
           - packages
+          - docker
           - helm
           - upgrades
           - release
@@ -56,6 +57,13 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      # An engine can't keep its layers on the job's overlay, and cgroup v2 hands out controllers only from a group without processes.
+      - if: matrix.part == 'docker' || matrix.part == 'helm'
+        run: |
+          echo "TMPDIR=$RUNNER_TEMP" >>"$GITHUB_ENV"
+          mkdir /sys/fs/cgroup/job
+          xargs -rn1 </sys/fs/cgroup/cgroup.procs >/sys/fs/cgroup/job/cgroup.procs || true
+          sed -E 's/\w+/+&/g' /sys/fs/cgroup/cgroup.controllers >/sys/fs/cgroup/cgroup.subtree_control
       - run: .ci/long ${{ matrix.part }}
       - uses: actions/upload-artifact@v4
         if: failure()

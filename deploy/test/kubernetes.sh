@@ -37,11 +37,7 @@ serve kube-controller-manager --kubeconfig="$KUBECONFIG" --secure-port=0 --leade
 	--controllers=statefulset,serviceaccount,garbagecollector,disruption,persistentvolumeclaim-protection-controller
 
 # The Prometheus Operator is not installed, so the fields of the ServiceMonitor are not validated.
-kubectl create -f - >/dev/null <<-EOF
-	{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "servicemonitors.monitoring.coreos.com"},
-	 "spec": {"group": "monitoring.coreos.com", "scope": "Namespaced", "names": {"kind": "ServiceMonitor", "plural": "servicemonitors"}, "versions": [
-	  {"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}]}}
-EOF
+kubectl create -f "${0%/*}/servicemonitor.json" >/dev/null
 await kubectl get servicemonitors
 
 cat >"$scratch/values.yaml" <<-EOF

@@ -1,14 +1,13 @@
 # What the parts of ../test.sh share. Each runs in its own network namespace, and gets a root directory as its first argument.
-set -euo pipefail
+. "${BASH_SOURCE[0]%/*}/checks.sh"
 
 ip link set lo up
-root=$1 user=weed environment=() login=() shared=() frozen= scratch=$(mktemp -d)
+root=$1 user=weed environment=() shared=() scratch=$(mktemp -d)
 mkdir "$scratch"/{logs,blobs,files}
 declare -A pids
 
 finish() {
 	local status=$?
-	[[ -z $frozen ]] || fsfreeze -u "$frozen" # a process that waits for a frozen disk can't be killed
 	for name in "${!pids[@]}"; do
 		kill -KILL "${pids[$name]}" 2>/dev/null || true
 		wait "${pids[$name]}" 2>/dev/null || (($? != 128 + 31)) || echo "$name made a system call that the unit does not allow" >&2
@@ -19,11 +18,6 @@ finish() {
 	rm -rf "$scratch"
 }
 trap finish EXIT
-
-fail() {
-	echo "FAILED: $*" >&2
-	exit 1
-}
 
 # enter COMMAND... becomes the command: in $root, as $user, with $environment.
 enter() { exec env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" chroot --userspec="$user:$user" "$root" "$@"; }
@@ -67,33 +61,6 @@ health() {
 		env -i PATH=/usr/bin:/usr/sbin "${environment[@]}" chroot --userspec="$user:$user" "$root" "${@:2}"
 }
 
-# health_command turns the test of a health check, in JSON, into the words of its command. Any other form than CMD needs a shell.
-health_command() { jq -r 'if .[0] == "CMD" then .[1:][] else error("the image has no shell") end'; }
-
-yaml_to_json() { /usr/bin/python3 -c 'import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)'; }
-
-# await COMMAND... repeats it until it succeeds, for a minute at most, and leaves its output in $said.
-await() {
-	local deadline=$((SECONDS + 60))
-	until said=$("$@" 2>&1); do
-		((SECONDS < deadline)) || fail "$*: $said"
-		sleep 0.1
-	done
-}
-
-http() { curl -fsSL --noproxy '*' --max-time 20 "${login[@]}" "$@"; }
-
-# says TEXT COMMAND... succeeds if the command prints the text, however it ends.
-says() {
-	local output
-	output=$("${@:2}" 2>&1) || true
-	echo "$output"
-	[[ $output == *"$1"* ]]
-}
-
-# serves URL FILE
-serves() { http "$1" | cmp - "$2"; }
-
 master=127.0.0.1:9333 filer=127.0.0.1:8888
 
 # store NAME stores a blob, and a file of two chunks.
@@ -112,12 +79,6 @@ all_is_there() {
 	for file in "$scratch"/files/*; do await serves "$filer/kept/${file##*/}" "$file"; done
 }
 
-# s3 ACCESS_KEY:SECRET_KEY ARGUMENT... sends a signed request.
-s3() { http --aws-sigv4 aws:amz:us-east-1:s3 -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' -u "$@"; }
-
-# serves_object KEY URL FILE
-serves_object() { s3 "$1" "$2" | cmp - "$3"; }
-
 # first_key DIRECTORY prints the key that a gateway has left there.
 first_key() { (. "$1/s3.first-key" && echo "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY"); }
 
@@ -127,11 +88,4 @@ only_first_key() {
 	mapfile -t found < <(find "$@" -maxdepth 1 -name s3.first-key -printf '%h\n')
 	((${#found[@]} == 1)) || fail "want one first key, and found ${#found[@]}: ${found[*]}"
 	first_key "${found[0]}"
-}
-
-# try_s3 KEY HOST makes a bucket, and stores and reads an object.
-try_s3() {
-	await s3 "$1" -X PUT "$2:8333/photos"
-	await s3 "$1" -X PUT -d 'an object' "$2:8333/photos/a"
-	await says 'an object' s3 "$1" "$2:8333/photos/a"
 }

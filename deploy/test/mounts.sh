@@ -1,4 +1,4 @@
-# Real disks for the parts that test -disks. It follows lib.sh.
+# Real disks for the parts that test -disks. It follows lib.sh or engine/run.sh.
 
 # share DIRECTORY lets later mounts below it reach other mount namespaces, as systemd does for the whole host.
 share() {
@@ -21,17 +21,6 @@ new_disk() {
 break_disk() {
 	mountpoint -q "$1" || fail "$1 is no mount"
 	/usr/bin/python3 -c 'import fcntl, os, struct, sys; fcntl.ioctl(os.open(sys.argv[1], os.O_RDONLY), 0x8004587d, struct.pack("I", 2))' "$1"
-}
-
-# freeze DIRECTORY lets writes to that mount hang, until thaw or the end of the part.
-freeze() {
-	mountpoint -q "$1" || fail "$1 is no mount"
-	frozen=$1
-	fsfreeze -f "$1"
-}
-thaw() {
-	fsfreeze -u "$frozen"
-	frozen=
 }
 
 is_empty() { [[ -z $(ls -A "$1") ]] || fail "$1 was written to: $(ls -A "$1")"; }

@@ -15,8 +15,8 @@ stored_bytes() { find "$root$data" -name '*.dat' -exec cat {} + | wc -c; }
 # vacuum_below BYTES orders a vacuum, and wants the volumes to be smaller than that afterwards.
 vacuum_below() { http "$master/vol/vacuum?garbageThreshold=0.000000001" && (($(stored_bytes) < $1)); }
 
-# refuses REASON ARGUMENT... wants the old release to end by itself, and to leave the data as it is.
-refuses() {
+# old_refuses REASON ARGUMENT... wants the old release to end by itself, and to leave the data as it is.
+old_refuses() {
 	local before output status=0
 	before=$(checksums)
 	output=$(run timeout 20 /opt/weed-0.1.0 "${@:2}" 2>&1) || status=$?
@@ -43,7 +43,7 @@ for end in stop crash; do
 	await http -X DELETE "$(jq -r .fileUrl <<<"$said")"
 	await vacuum_below "$before"
 	$end server
-	refuses 'its format is 5' filer -dir=$data/filer
+	old_refuses 'its format is 5' filer -dir=$data/filer
 	downgrade
 	old
 	store "old-$end"
@@ -70,7 +70,7 @@ echo "a volume server that has moved ends the way back"
 new -volume.port=8081
 all_is_there
 stop server
-refuses 'origin of 44 bytes' master -mdir=$data/master
+old_refuses 'origin of 44 bytes' master -mdir=$data/master
 rm -r "${root:?}$data"
 mv "$scratch/before" "$root$data"
 
@@ -80,14 +80,14 @@ all_is_there
 await first_key "$root$data"
 key=$said
 stop server
-refuses 'origin of 44 bytes' server -dir=$data
-refuses 'sealed by a later release' master -mdir=$data/master -port=9334
+old_refuses 'origin of 44 bytes' server -dir=$data
+old_refuses 'sealed by a later release' master -mdir=$data/master -port=9334
 start_unit server
 try_s3 "$key" 127.0.0.1
 stop server
 downgrade
-refuses 'its format is 4' filer -dir=$data/filer
-refuses 'weed server: ' server -dir=$data -filer
+old_refuses 'its format is 4' filer -dir=$data/filer
+old_refuses 'weed server: ' server -dir=$data -filer
 
 start_unit server
 all_is_there

@@ -21,7 +21,7 @@ step() {
 ./vm put "$deb" weed.deb
 ./vm put "$image" image.tar
 grep -m1 '^LABEL=' ../../docs/guide/disks.md | ./vm run 'cat >fstab.line'
-sed -n '/^```yaml/,/^```$/{/^```/!p}' ../../docs/tasks/from-minio.md | ./vm run 'cat >minio.yaml'
+sed -n '/^```yaml/,/^```$/{/^```/!p}' ../../docs/tasks/minio-compose.md | ./vm run 'cat >minio.yaml'
 
 step "the package of the last release is upgraded" <<'GUEST'
 dpkg -i old.deb >/dev/null
@@ -116,9 +116,9 @@ store image
 is_intact image
 docker rm -f store >/dev/null
 
-sed "s|weed:VERSION|$image|" minio.yaml >compose.yaml
+sed "s|weed:VERSION-compat|$image|; s|mc, ready, local|weed, health|" minio.yaml >compose.yaml
 docker compose up -d --quiet-pull 2>/dev/null
-new_key docker compose exec -T s3 weed
+new_key docker compose exec -T minio weed
 s3_port=9000
 store /slash
 is_intact slash

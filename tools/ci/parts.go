@@ -75,11 +75,14 @@ func toolParts() []*part {
 			{name: "the README and the scripts", tier: integration, picks: in(".", "deploy/... tools/... internal/arch/* internal/test/loopdisk/*")},
 		},
 	}, {
-		name: "packages", about: "the deb, the image and the Compose files", tools: "debian-packages releases",
+		name: "packages", about: "the deb and its upgrades", tools: "debian-packages releases",
 		steps: []*step{target("packages-test", unit)},
 	}, {
-		name: "helm", about: "the chart, as processes and at a real API server", tools: "debian-packages",
-		steps: []*step{target("helm-test", unit), target("kubernetes-test", unit)},
+		name: "docker", about: "both images, our Compose files and those for MinIO, under a real engine", tools: "debian-packages stores",
+		steps: []*step{target("docker-test", unit)},
+	}, {
+		name: "helm", about: "the chart at a real API server, and its upgrade under a real kubelet", tools: "debian-packages releases",
+		steps: []*step{target("helm-test", unit), target("kubernetes-test", unit), target("kubelet-test", unit)},
 	}, {
 		name: "upgrades", about: "the data and the running servers of all releases, and the data of SeaweedFS", tools: "cluster-tools releases",
 		steps: []*step{

@@ -155,6 +155,9 @@ func TestTasks(t *testing.T) {
 	}
 	pages, _ := filepath.Glob("../../../docs/*/*.md")
 	for _, page := range pages {
+		if name := filepath.Base(page); name == "containers.md" || name == "minio-compose.md" {
+			continue // make docker-test follows them
+		}
 		if page = strings.TrimPrefix(page, "../../../"); tasks[page] == nil && !strings.HasPrefix(page, "docs/design/") && !strings.HasPrefix(page, "docs/reference/") {
 			t.Errorf("%s needs a test here", page)
 		}
@@ -277,7 +280,6 @@ func taskReplaceDisk(t *testing.T, page string) {
 	r.run("is in service", "weed shell -c 'disk.replace "+second+"'")
 }
 
-// A second weed stands in for MinIO. deploy/test/minio.sh runs the page's Compose file.
 func taskMount(t *testing.T, page string) {
 	r, s3 := withStore(t, page, nil)
 	r.needs("s3fs", "fusermount3")
