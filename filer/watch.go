@@ -21,8 +21,9 @@ func (b *Backend) watch(ctx context.Context) {
 	masterless := outage.New(b.deps.Logger, outage.Grace, "no master responds: uploads will soon fail", "a master responds: uploads are accepted")
 	hasLeader := func(ctx context.Context) error { return httpapi.FindLeader(ctx, b.parts.Client) }
 	var group sync.WaitGroup
-	group.Go(func() { watchOver(ctx, hasLeader, masterless, "masters", strings.Join(b.cfg.Masters, ",")) })
-	group.Go(func() { watchOver(ctx, b.pingStore, b.parts.Storeless) })
+	group.Go(func() { watchOver(ctx, 0, hasLeader, masterless, "masters", strings.Join(b.cfg.Masters, ",")) })
+	// A replicated store has no leader in its first seconds. A client's request that fails then is still logged at once.
+	group.Go(func() { watchOver(ctx, outage.Grace, b.pingStore, b.parts.Storeless) })
 	group.Wait()
 }
 
@@ -34,13 +35,13 @@ func (b *Backend) pingStore(ctx context.Context) error {
 	return b.parts.Chunks.LoadNamespace(ctx)
 }
 
-// watchOver notes again and again whether something answers.
-func watchOver(ctx context.Context, ask func(context.Context) error, o *outage.Outage, attrs ...any) {
-	for pause.For(ctx, watchEvery) {
+// watchOver notes again and again whether something answers. It ignores the failures of the time that a start may take.
+func watchOver(ctx context.Context, start time.Duration, ask func(context.Context) error, o *outage.Outage, attrs ...any) {
+	for began := time.Now(); pause.For(ctx, watchEvery); {
 		within, cancel := context.WithTimeout(ctx, watchTime)
 		err := ask(within)
 		cancel()
-		if ctx.Err() == nil {
+		if ctx.Err() == nil && (err == nil || time.Since(began) >= start) {
 			o.Note(err, attrs...)
 		}
 	}

@@ -20,7 +20,7 @@ func TestWatchOver(t *testing.T) {
 		start := time.Now()
 		ctx, end := context.WithTimeout(t.Context(), 10*time.Minute)
 		defer end()
-		watchOver(ctx, func(ctx context.Context) error {
+		watchOver(ctx, 0, func(ctx context.Context) error {
 			switch now := time.Since(start); {
 			case now < 8*time.Second, now > time.Minute && now < 3*time.Minute:
 				return errors.New("the masters have no leader")
@@ -41,4 +41,19 @@ func TestWatchOver(t *testing.T) {
 			t.Errorf("logged\n%s\nwant\n%s", strings.Join(told, "\n"), strings.Join(want, "\n"))
 		}
 	})
+}
+
+func TestWatchWaitsForAStart(t *testing.T) {
+	for lasts, want := range map[time.Duration]int{outage.Grace - time.Second: 0, outage.Grace + time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx, cancel := context.WithTimeout(t.Context(), lasts)
+			defer cancel()
+			var log strings.Builder
+			failing := outage.New(slog.New(slog.NewTextHandler(&log, nil)), 0, "it fails", "")
+			watchOver(ctx, outage.Grace, func(context.Context) error { return errors.New("no leader") }, failing)
+			if strings.Count(log.String(), "it fails") != want {
+				t.Errorf("a start of %v should log %d warnings: %q", lasts, want, log.String())
+			}
+		})
+	}
 }

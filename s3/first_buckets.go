@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weed/filer/objects"
+	"weed/internal/task/outage"
 	"weed/internal/task/pause"
 	"weed/s3/access"
 )
@@ -21,7 +22,13 @@ func (s *Server) beginBuckets(ctx context.Context, group *sync.WaitGroup) {
 	group.Go(func() {
 		defer stopWaiting()
 		for _, name := range s.cfg.Buckets {
-			for wait := time.Second; !s.ensureBucket(ctx, name); wait = min(2*wait, 10*time.Second) {
+			missing := outage.New(s.log, outage.Grace, "a bucket was not created: trying again", "the bucket is created")
+			for wait := time.Second; ; wait = min(2*wait, 10*time.Second) {
+				err := s.ensureBucket(ctx, name)
+				missing.Note(err, "bucket", name)
+				if err == nil {
+					break
+				}
 				stopWaiting()
 				if !pause.For(ctx, wait) {
 					return
@@ -34,15 +41,14 @@ func (s *Server) beginBuckets(ctx context.Context, group *sync.WaitGroup) {
 	<-waiting.Done()
 }
 
-// ensureBucket reports whether the bucket exists afterwards.
-func (s *Server) ensureBucket(ctx context.Context, name string) bool {
+// ensureBucket returns nil if the bucket exists afterwards.
+func (s *Server) ensureBucket(ctx context.Context, name string) error {
 	_, err := s.createBucket(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})
 	if err == nil || errors.Is(err, objects.ErrBucketExists) {
-		return true
+		return nil
 	}
 	if _, missing := s.settings.Read(ctx, name); missing == nil { // a store that refuses writes may have it from an earlier start
-		return true
+		return nil
 	}
-	s.log.Warn("a bucket was not created: trying again", "bucket", name, "error", err)
-	return false
+	return err
 }
