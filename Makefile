@@ -170,7 +170,7 @@ $(KUBERNETES)/bin/kube-apiserver:
 	@command -v micromamba >/dev/null || { echo "micromamba is missing: install it, see https://mamba.readthedocs.io" >&2; exit 1; }
 	micromamba create -q -y -p $(KUBERNETES) -c conda-forge kubernetes-{server,node,client}=$(KUBERNETES_VERSION) etcd
 
-ENGINE := $(CACHE)/engine-1
+ENGINE := $(CACHE)/engine
 DOCKER_TESTS ?= image shapes move cluster disks
 
 .PHONY: docker-test

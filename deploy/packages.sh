@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the release files in a directory: for amd64 and arm64 a tar file of the static binary, a deb, an rpm and two
-# container images. It needs Go, nfpm and apt-get, no Docker and no root.
+# container images. It needs Go, nfpm and mmdebstrap, no Docker and no root.
 # Usage: deploy/packages.sh NFPM DIRECTORY [ARCHITECTURE...]
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."

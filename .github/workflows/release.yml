@@ -32,6 +32,7 @@ jobs:
           grep -Fx "const release = \"$version\"" cmd/version.go
           grep -Fx "version: $version" deploy/helm/Chart.yaml
           grep -Fx "appVersion: \"$version\"" deploy/helm/Chart.yaml
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends mmdebstrap gpg
       - run: make packages
       - name: Check that no image was left out
         run: ls dist/weed-*-image{,-compat}-{amd64,arm64}.tar

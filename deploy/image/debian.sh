@@ -1,23 +1,21 @@
 #!/usr/bin/env bash
 # Writes the layer that the compat image takes from Debian: a shell, curl and the basic tools, with their libraries and licences.
-# It only unpacks packages, so it needs no root and works for any architecture. It needs apt-get and debian-archive-keyring.
+# It only unpacks packages, so it needs no root and works for any architecture. It needs mmdebstrap.
 # Usage: deploy/image/debian.sh ARCHITECTURE FILE.tar
 set -euo pipefail
 umask 022
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-root=$work/root signed='[signed-by=/usr/share/keyrings/debian-archive-keyring.gpg]'
-mkdir -p "$work"/{lists,archives}/partial "$work/empty" "$root"/usr/{bin,sbin,lib,lib64} "$root/var/lib/dpkg/status.d"
-cat >"$work/sources.list" <<-END
-	deb $signed http://deb.debian.org/debian bookworm main
-	deb $signed http://deb.debian.org/debian-security bookworm-security main
-END
-# apt keeps this machine's proxy, but knows nothing of its sources and its installed packages.
-options=(APT::Architecture{,s}="$1" Dir::{State,Cache}="$work" Dir::State::status=/dev/null Dir::Etc::SourceList="$work/sources.list"
-	Dir::Etc::{Source,Preferences}Parts="$work/empty" APT::Sandbox::User="$(id -un)" Acquire::Languages=none Debug::NoLocking=true)
-apt-get -qq "${options[@]/#/-o}" update --error-on=any
-apt-get -qq "${options[@]/#/-o}" install --download-only --no-install-recommends base-files mawk bash coreutils grep sed curl
+root=$work/layer
+mkdir -p "$root"/usr/{bin,sbin,lib,lib64} "$root/var/lib/dpkg/status.d"
+mode=root
+((EUID == 0)) || mode=chrootless # no script of a package runs
+# Only the packages are taken. The rest of mmdebstrap's tree has settings of this machine.
+# shellcheck disable=SC2016 # for the hook's shell
+mmdebstrap --quiet --mode=$mode --variant=extract --architectures="$1" --include=base-files,mawk,bash,coreutils,grep,sed,curl \
+	--extract-hook='mkdir "$1/archives" && cp "$1"/var/cache/apt/archives/*.deb "$1/archives"' bookworm "$work/all.tar" </dev/null
+tar -C "$work" -xf "$work/all.tar" ./archives
 
 for dir in bin sbin lib lib64; do ln -s "usr/$dir" "$root/$dir"; done
 for deb in "$work"/archives/*.deb; do

@@ -24,7 +24,7 @@ break_disk "$disks/disk2"
 has_object
 umount -l "$disks/disk2"
 add_disk 2
-weed disk replace /srv/weed/disk2 >/dev/null
+weed disk replace /srv/weed/disk2
 repair() { weed disk rebuild && weed health -synced; }
 await repair
 

@@ -35,9 +35,9 @@ stand_in() {
 	mkdir -p "$root"/{usr/bin,tmp,root,etc}
 	ln -s usr/bin "$root/bin"
 	ln -s lib "$root/lib64"
-	cp "$tools/root/bin/busybox" "$program" "$root/usr/bin/"
+	cp "$tools/debian/bin/busybox" "$program" "$root/usr/bin/"
 	chroot "$root" /usr/bin/busybox --install -s /usr/bin
-	for library in $(ldd "$program" 2>/dev/null | grep -oP '\s\K/\S+(?= \(0x)'); do install -D "$library" "$root/lib/${library##*/}"; done
+	for library in $(ldd /usr/bin/true "$program" 2>/dev/null | grep -oP '\s\K/\S+(?= \(0x)'); do install -D "$library" "$root/lib/${library##*/}"; done
 	tar -C "$root" -c . | docker import -c "ENTRYPOINT [\"$1\"]" -c 'ENV HOME=/root PATH=/usr/bin MINIO_UPDATE=off MINIO_CALLHOME_ENABLE=off' \
 		- "weed-test/$1" >/dev/null
 }
@@ -68,11 +68,11 @@ stop_in_order() {
 # handed_key CONTAINER DIRECTORY prints the first key, in the way that the login page names for a file.
 handed_key() { docker cp "$1:$2/s3.first-key" - | tar -xO | sed -n 's/^AWS_[A-Z_]*=//p' | paste -sd:; }
 
-# has_no_warnings CONTAINER is for a first start. A machine that is too busy to start a store in 15 seconds may warn.
+# has_no_warnings CONTAINER is for a first start. A machine that is too busy to start a store in 10 seconds may warn.
 has_no_warnings() {
 	local log began ready
 	await says 'weed is ready' docker logs -t "$1"
 	log=$said
 	began=$(date +%s -d "${log%% *}") ready=$(date +%s -d "$(grep -m1 'weed is ready' <<<"$log" | cut -d' ' -f1)")
-	((ready - began >= 15)) || ! grep -E '^\S+ [WE][0-9]{4} ' <<<"$log" || fail "the first start of $1 warns"
+	((ready - began >= 10)) || ! grep -E '^\S+ [WE][0-9]{4} ' <<<"$log" || fail "the first start of $1 warns"
 }

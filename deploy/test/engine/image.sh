@@ -69,7 +69,7 @@ read_only() {
 	block $tasks 'Use a read-only root' | sed "s|--read-only|& -v $scratch/backup:/backup|; $1" | bash -e >/dev/null
 	await docker exec store weed health
 }
-read_only 's|-v /tmp||'
+read_only 's|-v /tmp ||'
 refuses 'set TMPDIR' docker exec store weed restore -from=/backup -bucket=photos -as=again
 docker rm -f store >/dev/null
 read_only ''

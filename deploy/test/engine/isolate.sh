@@ -63,7 +63,7 @@ rig=$WEEDTEST_RIG
 ip link set lo up
 [[ -z $(ip route show default)$(ip -6 route show default) ]] || fail "this network namespace has a way out"
 mount_groups
-mount -t overlay -o "lowerdir=$tools/root/usr:/usr" none /usr
+mount -t overlay -o "lowerdir=$tools/debian/usr:/usr" none /usr
 mkdir -p "$rig"/{etc,etc.work,var/{lib,log,tmp,cache},srv}
 ln -s ../run "$rig/var/run"
 mount -t overlay -o "lowerdir=/etc,upperdir=$rig/etc,workdir=$rig/etc.work" none /etc

@@ -79,6 +79,7 @@ start_engine() {
 	serve kubelet --kubeconfig=kubeconfig --config=kubelet.yaml --node-ip=10.244.0.1
 	serve kube-proxy --kubeconfig=kubeconfig --conntrack-max-per-core=0 --conntrack-tcp-timeout-{established,close-wait}=0 \
 		--oom-score-adj="$(</proc/self/oom_score_adj)"
+	dnsmasq --version >/dev/null # a missing library would otherwise show as a cluster that never forms
 	touch hosts
 	serve dnsmasq -d -C /dev/null --no-resolv --no-hosts --addn-hosts="$rig/hosts" --local=/#/
 	serve publish_names $!

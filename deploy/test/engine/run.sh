@@ -12,7 +12,7 @@ umask 022
 
 [[ ${1-} =~ ^(docker|kubelet)$ && $# -gt 1 ]] || fail "usage: $0 docker|kubelet SCRIPT..."
 source=$(realpath "$here/../../..") cache=${XDG_CACHE_HOME:-$HOME/.cache}/weed-ci patience=180 pause=1 named_engine=
-tools=$cache/engine-1 arch=$(dpkg --print-architecture)
+tools=$cache/engine arch=$(dpkg --print-architecture)
 [[ -d $tools/compose ]] || fail "the engine is missing: run $here/fetch.sh $tools"
 plain_file=$(ls -t "$source"/dist/weed-*-image-"$arch".tar | sed -n 1p) || fail 'the images are missing: run "make images"'
 compat_file=${plain_file%-*}-compat-$arch.tar plain=$(tar -xOf "$plain_file" manifest.json | jq -r '.[0].RepoTags[0]')

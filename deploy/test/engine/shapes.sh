@@ -43,7 +43,8 @@ try minio create_bucket
 echo "certificates"
 mkdir certs
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost -keyout certs/private.key -out certs/public.crt 2>/dev/null
-for line in "/root/.minio/certs $compat server /data" "/certs -e MINIO_SCHEME=https $compat"; do
+home=/root # in MinIO's image
+for line in "$home/.minio/certs $compat server /data" "/certs -e MINIO_SCHEME=https $compat"; do
 	# shellcheck disable=SC2086 # it has several arguments
 	container=$(docker run -d -v "$PWD/certs:"$line)
 	await docker exec "$container" mc --insecure ready local
