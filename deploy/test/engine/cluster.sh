@@ -1,9 +1,9 @@
-# Runs ../../compose.yaml, with a second network such as a proxy brings.
+# Runs ../../compose.yaml. One service also has the network of a proxy, whose address the other services can't reach.
 cp "$source/deploy/compose.yaml" .
 # The earlier file, with seven services, had the name weed, and its .env has WEED_SECRET.
 WEED_IMAGE=$plain WEED_SECRET=earlier refuses 'seven services' docker compose up -d
 cat >compose.override.yaml <<END
-services: {weed1: &both {networks: [default, a-proxy]}, weed2: *both, weed3: *both}
+services: {weed1: {networks: [default, a-proxy]}}
 networks: {a-proxy: }
 END
 mkdir files
