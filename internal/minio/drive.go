@@ -101,7 +101,7 @@ func (all Drives) EachHidden(ctx context.Context, bucket string, visit func(on D
 func eachSubdirectory(ctx context.Context, dir string, visit func(name string) error) error {
 	f, err := os.Open(dir)
 	if err == nil {
-		defer f.Close()
+		defer f.Close() //nolint:errcheck // it is only read
 	}
 	for err == nil {
 		var page []fs.DirEntry
@@ -133,7 +133,7 @@ func (d Drive) Versions(bucket, key string) ([]Version, error) {
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close()
+	defer f.Close() //nolint:errcheck // it is only read
 	meta, err := io.ReadAll(io.LimitReader(f, maxMetaBytes))
 	if err != nil {
 		return nil, err
