@@ -3,8 +3,12 @@ package s3
 import (
 	"crypto/sha256"
 	"encoding/base64"
+	"errors"
 	"strings"
 	"testing"
+
+	"weed/filer/objects"
+	"weed/internal/bucket/sse"
 )
 
 func TestLargeCopy(t *testing.T) {
@@ -30,4 +34,19 @@ func TestLargeCopy(t *testing.T) {
 	if open := g.as(rootKey, "GET", "/bkt?uploads", "").want(200, "").body; strings.Contains(open, "<Upload>") {
 		t.Errorf("an upload is left: %s", open)
 	}
+}
+
+func TestLargeCopyDoesNotStayPlainUnderANewDefault(t *testing.T) {
+	g, ctx := startRaised(t, Config{copyBytes: 10, LargeCopies: true}), t.Context()
+	upload, err1 := g.buckets.Begin(ctx, "bkt", &objects.Object{Key: "late"})
+	part, err2 := g.buckets.PutPartWith(ctx, "bkt", "late", upload, 1, strings.NewReader("x"), 1, objects.PartOptions{})
+	if err := errors.Join(err1, err2, g.buckets.Keys().SetRule(ctx, "bkt", sse.Rule{Mode: sse.S3})); err != nil {
+		t.Fatal(err)
+	}
+	_, err := g.buckets.Complete(ctx, "bkt", "late", upload, []objects.PartRef{{Number: 1, ETag: part.ETag}}, objects.CompleteOptions{AsPut: true})
+	if !errors.Is(err, objects.ErrNowEncrypted) {
+		t.Error(err)
+	}
+	g.as(rootKey, "PUT", "/bkt/a", "more than one part").want(200, "")
+	g.as(rootKey, "PUT", "/bkt/b", "", "x-amz-copy-source: /bkt/a").want(200, "")
 }

@@ -224,6 +224,8 @@ type CompleteOptions struct {
 	// It may set its Checksums. An error ends it, and the upload stays open. It is called again when others change
 	// parts meanwhile.
 	Seal func(o *Object, parts []Part) error
+	// AsPut says that the client has sent one request. The upload then fails with ErrNowEncrypted, as Put does.
+	AsPut bool
 }
 
 // Complete makes an object of parts of an upload, and closes that. It copies nothing: the object takes the parts over.
@@ -250,6 +252,9 @@ func (m *mutation) complete(key, upload string, refs []PartRef, opts *CompleteOp
 	}
 	if err != nil {
 		return nil, err
+	}
+	if opts.AsPut && o.Encryption.Mode == sse.None && m.in.Encryption.Mode != sse.None {
+		return nil, ErrNowEncrypted
 	}
 	parts, rest, err := m.b.choose(m.ctx, m.in.Name, o, upload, refs)
 	if err != nil {

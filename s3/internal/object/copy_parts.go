@@ -52,7 +52,7 @@ func (h *Handlers) putInParts(ctx context.Context, bucket string, o *objects.Obj
 		refs = append(refs, objects.PartRef{Number: part.Number, ETag: part.ETag})
 	}
 	return h.Buckets.Complete(ctx, bucket, o.Key, upload, refs, objects.CompleteOptions{
-		Check: opts.Check,
+		Check: opts.Check, AsPut: true,
 		Seal: func(whole *objects.Object, _ []objects.Part) error {
 			if whole.Size != size {
 				return io.ErrUnexpectedEOF
