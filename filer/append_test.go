@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"sync"
 	"testing"
@@ -30,6 +31,20 @@ func TestAppendsAreMerged(t *testing.T) {
 	left := len(x.entry("/log").Chunks)
 	if x.settled(left); left > 25 || x.want(200, "GET", "/log", "").body != sent {
 		t.Errorf("%d chunks, or a wrong content", left)
+	}
+}
+
+func TestMergeMovesNoBytesToOtherKindsOfVolumes(t *testing.T) {
+	x := start(t)
+	x.cluster.Apart = "other"
+	sent := x.appendLines(16)
+	before := x.entry("/log").Chunks
+	for range 40 {
+		x.want(201, "POST", "/log?op=append&collection=other", "more\n")
+	}
+	after := x.entry("/log").Chunks
+	if len(after) < 16 || len(after) > 32 || !reflect.DeepEqual(after[:16], before) || x.want(200, "GET", "/log", "").body != sent+strings.Repeat("more\n", 40) {
+		t.Errorf("the chunks were %v, and are %v", before, after)
 	}
 }
 

@@ -60,6 +60,7 @@ type Store struct {
 	drops         *dropper
 	reads         reads
 	lost          lostChunks
+	layouts       layouts
 	marks         atomic.Pointer[Marks]
 
 	pages     *buffers.Pool // for the bytes of slow uploads

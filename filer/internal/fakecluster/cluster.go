@@ -23,6 +23,8 @@ import (
 
 // Cluster is a master and some volume servers in one process. Each server has two volumes, and each blob has one copy.
 type Cluster struct {
+	// Apart names a collection that has the second volume of each server to itself. Set it before the first write.
+	Apart   string
 	t       *testing.T
 	Master  *httptest.Server
 	mu      sync.Mutex
@@ -92,6 +94,12 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.assigns++
 		v := c.Servers[c.assigns%len(c.Servers)]
 		fid := blob.FileID{Volume: v.Volumes[c.assigns/len(c.Servers)%2], Key: blob.Key(c.key + 1), Cookie: 0xabad1dea}
+		if c.Apart != "" {
+			fid.Volume = v.Volumes[0]
+			if r.FormValue("collection") == c.Apart {
+				fid.Volume = v.Volumes[1]
+			}
+		}
 		c.key += count
 		answer(w, 200, map[string]any{"fid": fid.String(), "url": Host(v.HTTP), "publicUrl": Host(v.HTTP), "count": count})
 	case "/dir/lookup":
@@ -118,8 +126,13 @@ func (c *Cluster) volumes() map[string]any {
 	all := map[string]any{}
 	for _, v := range c.Servers {
 		var list []any
-		for _, id := range v.Volumes {
-			list = append(list, map[string]any{"Id": id, "FileCount": len(v.needles(id)), "Primary": Host(v.HTTP), "Members": []string{Host(v.HTTP)}, "State": "writable"})
+		for i, id := range v.Volumes {
+			collection := ""
+			if i == 1 {
+				collection = c.Apart
+			}
+			list = append(list, map[string]any{"Id": id, "Collection": collection,
+				"FileCount": len(v.needles(id)), "Primary": Host(v.HTTP), "Members": []string{Host(v.HTTP)}, "State": "writable"})
 		}
 		all[Host(v.HTTP)] = list
 	}

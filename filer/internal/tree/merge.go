@@ -13,7 +13,6 @@ import (
 	"weed/filer/codec"
 	"weed/filer/internal/chunks"
 	"weed/filer/store"
-	"weed/internal/blob"
 )
 
 // Each append adds a chunk, and writes the whole list of chunks again. So an append also merges a run of small chunks now and then. It
@@ -82,21 +81,32 @@ type merge struct {
 	applied bool // to the entry that was composed last
 }
 
+const notMerged = "the small chunks of a file were not merged: a later append tries again"
+
 // prepareMerge copies a run of the file that q appends to. It returns nil if there is nothing to merge now. Otherwise the caller must call endMerge.
-func (t *Tree) prepareMerge(ctx context.Context, q *Write, old *Entry) *merge {
+func (t *Tree) prepareMerge(ctx context.Context, q *Write, old *Entry, appended *codec.Chunk) *merge {
 	run := mergeableRun(old.Chunks, min(q.ChunkBytes, mostMergedBytes))
 	if run == nil || old.Expired(t.cutoff()) || !t.merges.begin(q.Path, t.now()) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, mergeTimeout)
 	defer cancel()
+	// The copy is stored like the append. So it takes only chunks that are stored alike, or a writer could take copies from the bytes of others.
+	alike, err := t.chunks.StoredLike(ctx, run, appended.FID.Volume)
+	if err != nil {
+		t.log.Warn(notMerged, "path", q.Path, "error", err)
+		return nil
+	}
+	if run = mergeableRun(alike, min(q.ChunkBytes, mostMergedBytes)); run == nil {
+		t.merges.end(q.Path)
+		return nil
+	}
 	defer t.chunks.Hold(run).Release()
-	at, mime := q.Place, TypeOf(q.Path, old)
-	at.Collection, at.Replication = old.Collection, saferReplication(old.Replication, at.Replication)
+	mime := TypeOf(q.Path, old)
 	if strings.HasPrefix(strings.ToLower(mime), "multipart/") { // a volume server would take the chunk for a form
 		mime = chunks.DefaultMime
 	}
-	copied, err := t.chunks.Copy(ctx, run, nil, at, q.ChunkBytes, mime)
+	copied, err := t.chunks.Copy(ctx, run, nil, q.Place, q.ChunkBytes, mime)
 	if err == nil && len(copied.Chunks) >= len(run) {
 		copied.Abort()
 		err = errors.New("there is too little memory for larger chunks")
@@ -106,7 +116,7 @@ func (t *Tree) prepareMerge(ctx context.Context, q *Write, old *Entry) *merge {
 		if now, failed := t.Current(q.Path)(ctx); failed == nil && indexOfRun(now, run) < 0 {
 			t.merges.end(q.Path)
 		} else {
-			t.log.Warn("the small chunks of a file were not merged: a later append tries again", "path", q.Path, "error", err)
+			t.log.Warn(notMerged, "path", q.Path, "error", err)
 		}
 		return nil
 	}
@@ -116,20 +126,6 @@ func (t *Tree) prepareMerge(ctx context.Context, q *Write, old *Entry) *merge {
 		copied.Chunks[i].Mtime = oldest.Mtime
 	}
 	return &merge{run: run, copied: copied}
-}
-
-// saferReplication chooses between the replications of a file and of an append, so that a merge takes no copy away.
-func saferReplication(ofFile, ofAppend string) string {
-	rank := func(text string) int {
-		if p, err := blob.ParsePlacement(text); err == nil && text != "" {
-			return 2 * p.Copies()
-		}
-		return 3 // the masters' default has at least one copy
-	}
-	if rank(ofAppend) > rank(ofFile) {
-		return ofAppend
-	}
-	return ofFile
 }
 
 func indexOfRun(list, run []codec.Chunk) int {

@@ -30,11 +30,3 @@ func TestMergesKeepTheListShortAndCopyLittle(t *testing.T) {
 		}
 	}
 }
-
-func TestMergeTakesNoCopyAway(t *testing.T) {
-	for _, row := range [][2]string{{"001", ""}, {"", "000"}, {"002", "010"}} {
-		if saferReplication(row[0], row[1]) != row[0] || saferReplication(row[1], row[0]) != row[0] {
-			t.Errorf("%q does not win over %q", row[0], row[1])
-		}
-	}
-}

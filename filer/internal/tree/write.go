@@ -53,7 +53,7 @@ func (t *Tree) Keep(ctx context.Context, q *Write, mime string, in *chunks.Pendi
 		Compose: func(old *Entry) (*Entry, store.Effects, error) { return q.Compose(t.Now(), mime, in, old) },
 	}
 	if q.Kind == Appends && old != nil && in.Size > 0 {
-		if m := t.prepareMerge(ctx, q, old); m != nil {
+		if m := t.prepareMerge(ctx, q, old, &in.Chunks[0]); m != nil {
 			defer func() { t.endMerge(q.Path, m, err) }()
 			c.Compose = m.into(c.Compose)
 		}
