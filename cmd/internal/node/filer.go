@@ -66,7 +66,7 @@ func (f *filerFlags) registerCore(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.dataCenter, prefix+"dataCenter", "", "The `name` of this server's data center. Reads try the copies there first, and writes "+
 		"prefer volumes that have a copy there. In weed server, the default is the data center of the volume server.")
 	flags.IntVar(&f.maxMB, prefix+"maxMB", 4, "Split files into chunks of this size in `MB`.")
-	flags.IntVar(&f.uploadMemoryMB, prefix+"uploadMemoryMB", 0, "The most memory for the data of uploads, in `MB`. With more, slow uploads get longer "+
+	flags.IntVar(&f.uploadMemoryMB, prefix+"uploadMemoryMB", 0, "The most memory for the data of uploads, in `MB`: at least 48. With more, slow uploads get longer "+
 		"stripes. The default is a sixteenth of the machine's memory, up to 2048.")
 	flags.DurationVar(&f.claimTime, prefix+"claimTime", 15*time.Minute, "If a filer has crashed or hangs, the other filers of its store "+
 		"delete its unfinished uploads after this `time`.")

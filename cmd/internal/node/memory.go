@@ -54,8 +54,12 @@ func (f *volumeFlags) fitMemory(limit int64) {
 	}
 	shareMB := int(min(max(limit/4>>20, minUploadMB), int64(f.concurrentUploadLimitMB)))
 	if !f.flags.Changed(f.prefix + "fileSizeLimitMB") {
-		const uploadChunkMB = 32 // the default of weed upload, which may take up to half of the limit
-		f.fileSizeLimitMB = min(f.fileSizeLimitMB, max(shareMB, int(min(limit/2>>20, uploadChunkMB))))
+		const uploadChunkMB = 32 // the default of weed upload, which may take up to a third of the limit
+		largestMB := shareMB
+		if limit/3>>20 >= uploadChunkMB {
+			largestMB = max(shareMB, uploadChunkMB)
+		}
+		f.fileSizeLimitMB = min(f.fileSizeLimitMB, largestMB)
 	}
 	f.concurrentUploadLimitMB = min(f.concurrentUploadLimitMB, max(shareMB, f.fileSizeLimitMB))
 }

@@ -34,7 +34,7 @@ func TestUploadsFitMemory(t *testing.T) {
 		args                 string
 		limitMB, file, total int
 	}{
-		{"", 0, 256, 256}, {"", 4096, 256, 256}, {"", 256, 64, 64}, {"", 118, 32, 32}, {"", 32, 16, 16},
+		{"", 0, 256, 256}, {"", 4096, 256, 256}, {"", 256, 64, 64}, {"", 118, 32, 32}, {"", 64, 16, 16}, {"", 32, 16, 16},
 		{"--fileSizeLimitMB=100", 256, 100, 100}, {"--fileSizeLimitMB=8", 256, 8, 64}, {"--concurrentUploadLimitMB=300", 256, 256, 300},
 	} {
 		var f volumeFlags
