@@ -13,6 +13,7 @@ import (
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/internal/node"
+	"weed/master/internal/term"
 	"weed/master/internal/term/termtest"
 	"weed/master/state"
 	"weed/topology"
@@ -131,6 +132,19 @@ func TestCreationIsGivenUpIfTheCopiesHaveNotJoined(t *testing.T) {
 		if x.Do(x.cl.SettleOrphans); x.volume().State != c.want {
 			t.Errorf("%+v: the volume is %v", c, x.volume().State)
 		}
+	}
+}
+
+// The other member was stopped before it had created its copy. Nothing returns, so the volume would be degraded for the whole repair delay.
+func TestCreationIsGivenUpIfItsGroupHasShrunk(t *testing.T) {
+	x := start(t, state.Creating, blob.TTL{}, "127.0.0.1:1")
+	_, err := state.Only(node.Propose(x.Ctx, x.Store, state.Reconfigure([]state.GroupChange{term.SoleMember(x.volume(), x.server)})))
+	x.must(err)
+	x.Records.Sync(1)
+	x.report(wire.Heartbeat{Volumes: []wire.VolumeInfo{{ID: 1, Version: 3, SizeBytes: 8,
+		ReplicaPlacement: wire.ReplicaPlacement{SameRackCount: 1}, CopyEpoch: x.volume().Epoch, InSync: true}}})
+	if x.Do(x.cl.SettleOrphans); x.volume().State != state.Deleting {
+		t.Errorf("the volume is %v", x.volume().State)
 	}
 }
 

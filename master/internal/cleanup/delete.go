@@ -163,7 +163,7 @@ func (cl *Controller) SettleOrphans() {
 		if !ok || v.State != state.Creating || cl.Claims.mayHave(id) {
 			continue
 		}
-		whole, open, heard := true, false, false
+		whole, open, heard := len(v.Members) >= v.Copies(), false, false // the primary drops a member that never got its copy
 		used := slices.ContainsFunc(cl.term.Tree.Strays(id), func(s topology.Stray) bool { return s.Info.SizeBytes > emptyLogBytes })
 		for _, member := range v.Members {
 			p := cl.term.Presence(id, member)
