@@ -9,7 +9,7 @@ services:
     image: *weed
     # -ip is the name at which the import reaches the store's servers.
     command: server /data --console-address :9001 -ip=minio -ip.bind=0.0.0.0
-    # Add no MINIO_DEFAULT_BUCKETS before the move: the import leaves out a bucket that exists here.
+    # Add no MINIO_DEFAULT_BUCKETS before the move: the import fails if a bucket of MinIO exists here.
     environment: &key
       MINIO_ROOT_USER: &user ${MINIO_ROOT_USER:?give the root user of your MinIO}
       MINIO_ROOT_PASSWORD: &password ${MINIO_ROOT_PASSWORD:?give the root password of your MinIO}
@@ -19,7 +19,7 @@ services:
     stop_grace_period: 90s # running requests may finish
     healthcheck: {test: [CMD, weed, health], interval: 5s, timeout: 5s, start_period: 1m}
 
-  # Your MinIO, on its data. No service but the import reaches it, so nothing is written there any more.
+  # Your MinIO, on its data. Only the import and the host reach it, so nothing is written there any more.
   old:
     image: ${OLD_IMAGE:?name the image that your MinIO ran}
     # On a wrong volume, MinIO would begin an empty store, and the import of that store would succeed.

@@ -2,7 +2,7 @@
 # Takes the commands that the entry points of MinIO's image and of Bitnami's image take.
 
 case $1 in
-'') ;;
+'' | /opt/bitnami/scripts/minio/run.sh) set -- ;;
 minio | mc | weed | sh | bash | curl | /*) exec "$@" ;;
 *) exec minio "$@" ;;
 esac

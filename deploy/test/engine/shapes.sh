@@ -3,6 +3,7 @@ export IMAGE=$compat
 key=minioadmin:minioadmin
 cp "$here/shapes.yaml" compose.yaml
 echo minioadmin >key
+printf '# MINIO_DOMAIN=x\r\n\r\nexport MINIO_VOLUMES="/mnt/data"\r\n# the end' >config.env
 head -c 600000 /dev/urandom >object
 stand_in mc
 
@@ -29,7 +30,7 @@ try() {
 create_bucket() { s3 $key -X PUT 127.0.0.1:9000/app; }
 
 try mc-ready docker compose run --rm -T setup
-for service in curl directory user secrets; do try $service create_bucket; done
+for service in curl directory user secrets settings-file; do try $service create_bucket; done
 for service in shell bitnami older-bitnami; do try $service true; done
 refuses -peers=HOST1 docker compose run --rm -T distributed
 clear_engine

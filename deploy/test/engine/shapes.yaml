@@ -53,6 +53,7 @@ services:
 
   older-bitnami:
     image: ${IMAGE}
+    command: /opt/bitnami/scripts/minio/run.sh
     environment: {<<: *key, MINIO_DEFAULT_BUCKETS: app, MINIO_API_PORT_NUMBER: 9100, MINIO_CONSOLE_PORT_NUMBER: 9101}
     ports: ["127.0.0.1:9000:9100", "127.0.0.1:9001:9101"]
     volumes: ["data:/data"]
@@ -64,6 +65,14 @@ services:
     secrets: [key]
     volumes: ["data:/mnt"]
     healthcheck: {<<: *often, test: "timeout 5s bash -c ':> /dev/tcp/127.0.0.1/9000' || exit 1"}
+
+  # The settings are in a file, and the secrets have the names that MinIO's image expects.
+  settings-file:
+    <<: *minio
+    command: server --console-address :9001
+    environment: {MINIO_CONFIG_ENV_FILE: /etc/config.env}
+    secrets: [{source: key, target: access_key}, {source: key, target: secret_key}]
+    volumes: ["data:/mnt/data", "./config.env:/etc/config.env"]
 
   # This shape is refused.
   distributed:
