@@ -31,15 +31,15 @@ type ImportOp string
 
 // The operations, with the fields that they read and set. Each of them may be repeated.
 const (
-	ImportUnfinished  ImportOp = "unfinished"  // sets Unfinished, and Finished for the users. It is about no bucket
-	ImportFinishUsers ImportOp = "finishUsers" // notes that the users no longer follow the source
-	ImportDescribe    ImportOp = "describe"    // sets Bucket, Targets and Finished
-	ImportConfigure   ImportOp = "configure"   // creates the bucket with Settings, or changes it, and sets DropsSlash. Clients can only read it
-	ImportOpen        ImportOp = "open"        // gives the bucket all Settings and Events, and lets clients write it
-	ImportList        ImportOp = "list"        // sets Versions and Next: a page from From on, of all keys or of Version.Key
-	ImportPut         ImportOp = "put"         // writes Version with its content, and sets Matches
-	ImportChange      ImportOp = "change"      // gives a stored version the place, the time, the headers, the metadata, the tags and the lock of Version
-	ImportRemove      ImportOp = "remove"      // deletes Version permanently
+	ImportUnfinished ImportOp = "unfinished" // sets Unfinished, and Finished for the users. It is about no bucket
+	ImportFinish     ImportOp = "finish"     // notes that a bucket is left out permanently, or without a bucket that the users no longer follow the source
+	ImportDescribe   ImportOp = "describe"   // sets Bucket, Targets and Finished
+	ImportConfigure  ImportOp = "configure"  // creates the bucket with Settings, or changes it, and sets DropsSlash. Clients can only read it
+	ImportOpen       ImportOp = "open"       // gives the bucket all Settings and Events, and lets clients write it
+	ImportList       ImportOp = "list"       // sets Versions and Next: a page from From on, of all keys or of Version.Key
+	ImportPut        ImportOp = "put"        // writes Version with its content, and sets Matches
+	ImportChange     ImportOp = "change"     // gives a stored version the place, the time, the headers, the metadata, the tags and the lock of Version
+	ImportRemove     ImportOp = "remove"     // deletes Version permanently
 )
 
 // ImportCall is a step of "weed import". It travels in gob. Only a holder of the cluster's secret may send one, because it sets identities.
@@ -93,8 +93,8 @@ func (c *ImportCall) Serve(ctx context.Context, b *Buckets, content io.Reader) (
 		if r.Unfinished, err = i.unfinished(ctx); err == nil {
 			r.Finished, err = i.hasFinished(ctx, ofUsers)
 		}
-	case ImportFinishUsers:
-		err = i.noteEnd(ctx, ofUsers, importFinished)
+	case ImportFinish:
+		err = i.noteEnd(ctx, c.Bucket, importFinished)
 	case ImportDescribe:
 		r, err = i.describe(ctx, c.Bucket)
 	case ImportConfigure:

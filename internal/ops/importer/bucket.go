@@ -34,14 +34,12 @@ func (b *bucket) call(op objects.ImportOp) *objects.ImportCall {
 
 const (
 	finishedText = "its import has finished, so it is left alone"
-	deletedText  = "its import has finished, and it was deleted here since. To import it again, name it with -bucket"
+	deletedText  = "its import has finished, and it was left out, or deleted here since. To import it, name it with -bucket"
 )
 
 // look returns why the bucket can't be imported, or "".
 func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
-	if err := request.CheckBucketName(b.name); err != nil {
-		return "weed does not accept this name: " + reason(err), nil
-	}
+	badName := request.CheckBucketName(b.name)
 	here, err := b.Target.ask(ctx, b.call(objects.ImportDescribe))
 	b.exists, b.targets = here.Bucket != nil, here.Targets
 	switch {
@@ -49,6 +47,8 @@ func (b *bucket) look(ctx context.Context) (refusal string, _ error) {
 		return "", err
 	case !b.exists && here.Finished && len(b.Buckets) == 0:
 		return deletedText, nil
+	case badName != nil:
+		return "weed does not accept this name: " + reason(badName), nil
 	case !b.exists:
 	case here.Finished && !here.Bucket.Importing && len(b.Buckets) == 0: // a client may have created it again
 		return finishedText, nil

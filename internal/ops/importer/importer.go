@@ -49,7 +49,8 @@ type Import struct {
 	Usable func(context.Context) (bytes uint64, err error)
 
 	Tally    Tally
-	toCopy   uint64 // about the bytes of this run; 0 if they were not measured
+	refused  []string // the buckets that the report names as left out
+	toCopy   uint64   // about the bytes of this run; 0 if they were not measured
 	meter    *pace.Meter
 	throttle *throttle
 }
@@ -152,6 +153,7 @@ func (im *Import) choose(ctx context.Context) (chosen []*bucket, err error) {
 		case named:
 			return nil, fmt.Errorf("%s: %s", b, refusal)
 		default:
+			im.refused = append(im.refused, name)
 			im.Report.Differs(b.String(), refusal)
 		}
 	}
@@ -199,11 +201,17 @@ func (im *Import) finish(ctx context.Context, buckets []*bucket) error {
 			return fmt.Errorf("%w. Run the same command again: it leaves the buckets alone that it has opened", err)
 		}
 	}
-	if im.Users == nil || len(im.Buckets) > 0 { // the other buckets' clients still use the source
-		return nil
+	// The operator has agreed to go without these buckets, so no later run asks again.
+	ended := im.refused
+	if im.Users != nil && len(im.Buckets) == 0 { // otherwise the clients of the other buckets still use the source
+		ended = append(ended, "")
 	}
-	_, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportFinishUsers, Source: im.Source.ID()}) // the refusal of a server of 0.7.0 is no error
-	return err
+	for _, name := range ended { // the refusal of a server of 0.7.0 is no error
+		if _, err := im.Target.ask(ctx, &objects.ImportCall{Op: objects.ImportFinish, Source: im.Source.ID(), Bucket: name}); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // compareRest looks for buckets and users that are new at the source.

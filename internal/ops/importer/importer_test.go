@@ -254,6 +254,25 @@ func TestFinishedImportBringsNothingBack(t *testing.T) {
 	}
 }
 
+func TestBucketThatWasLeftOutStaysOut(t *testing.T) {
+	w := newWorld(t)
+	w.before = func(out http.ResponseWriter, r *http.Request) bool {
+		if r.URL.Path == "/" {
+			fmt.Fprint(out, "<ListAllMyBucketsResult><Buckets><Bucket><Name>photos</Name></Bucket><Bucket><Name>No_Name</Name></Bucket></Buckets></ListAllMyBucketsResult>")
+		}
+		return r.URL.Path == "/"
+	}
+	_, taken := w.here.Create(t.Context(), "photos", objects.Bucket{})
+	_, report, _ := w.run(Finish, "")
+	if _, _, err := w.run(Finish, report); taken != nil || err != nil || strings.Count(report, "differs:") != 2 {
+		t.Fatal(taken, err, report)
+	}
+	w.want(Finish, finishedText)
+	if err := w.here.RemoveBucket(t.Context(), "photos"); err != nil || w.want(Finish, deletedText).Tally.Buckets.Load() > 0 {
+		t.Errorf("the bucket has come back: %v", err)
+	}
+}
+
 func TestFinishNoticesAWriter(t *testing.T) {
 	for name, write := range map[string]func(*world){
 		"a version":  func(w *world) { w.add("b", fakeVersion{content: "late"}) },
