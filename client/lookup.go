@@ -207,7 +207,19 @@ func (c *Client) onReplicas(ctx context.Context, fid string, rotate bool, try fu
 			tries = c.silentLast(c.order(locs))
 		}
 		var waitFor error
-		if waitFor, last = tryInTurn(ctx, tries, &p, try); last == nil {
+		// A volume that had one holder may have got another since. So a read asks the masters before it waits for a silent server.
+		if rotate && !again && len(locs) == 1 && c.clock.Now().Sub(at) > lookupFreshness {
+			if last = try(locs[0].URL, true); errors.Is(last, errSilent) {
+				_, _ = c.locate(ctx, volume, lookupFreshness) // without a master, the known holder stays in the cache
+				continue
+			}
+			if retryAfter(last) > 0 {
+				waitFor = last
+			}
+		} else {
+			waitFor, last = tryInTurn(ctx, tries, &p, try)
+		}
+		if last == nil {
 			return nil
 		}
 		if ctx.Err() != nil {

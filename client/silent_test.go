@@ -69,6 +69,19 @@ func TestReadsAvoidASilentCopy(t *testing.T) {
 	}
 }
 
+func TestReadsFindACopyThatHasReturned(t *testing.T) {
+	t.Parallel()
+	m, returned := &fakeMaster{}, &fakeVolume{}
+	returned.put(fid1, "content")
+	silent, _, _ := stopped(t, http.NotFound)
+	m.place("3", silent, returned.serve(t))
+	c, clock := newTestClient(t, Config{Masters: []string{m.serve(t)}})
+	c.lookups.put(3, lookupEntry{locs: []Location{{URL: silent}}, at: clock.Now().Add(-2 * lookupFreshness)})
+	if got, err := c.GetBytes(beforeIOTimeout(t), fid1, nil); err != nil || string(got) != "content" {
+		t.Errorf("read %q, %v", got, err)
+	}
+}
+
 func TestSilentMasterIsLeft(t *testing.T) {
 	t.Parallel()
 	silent, _, _ := stopped(t, http.NotFound)
