@@ -193,6 +193,7 @@ func (m *Member) onTick() {
 		return
 	}
 	m.recover()
+	m.freeze()
 	m.v.carryOut(m.group.Tick(m.set.now()))
 	m.giveWay()
 	if wait := m.group.Due() - m.set.now(); wait > 0 && wait < m.set.cfg.Lease/ticksPerLease {
@@ -275,6 +276,7 @@ func (m *Member) Change(add, forget, drop, lead replication.Server) error {
 		return errLostEnd
 	}
 	return m.v.await(func() error {
+		m.freeze()
 		now := m.set.now()
 		order := func(to replication.Server, give func(replication.Server, replication.Instant) ([]replication.Effect, error)) error {
 			if to == "" {

@@ -91,3 +91,10 @@ func (m *Member) giveWay() {
 		m.v.carryOut(m.group.Failed(m.set.now()))
 	}
 }
+
+// freeze lets the last copy on a broken disk pass its log on. Such a copy is never written again: its directory is reopened first.
+func (m *Member) freeze() {
+	if m.v.ReadOnly()&storage.CauseDisk != 0 {
+		m.group.Freeze()
+	}
+}

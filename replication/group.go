@@ -55,6 +55,7 @@ type Group struct {
 
 	// Of the primary.
 	stage    stage
+	frost    frost
 	syncTo   int64   // what lies below is to be synced by all members, whatever their policies
 	proposed []int64 // ends of proposals that are not committed, in order
 	progress map[Server]*progress
@@ -169,6 +170,12 @@ func (g *Group) adopt(c Config, now Instant) {
 	}
 	if len(c.Members) == 1 && c.Has(g.self) {
 		next.Complete = c.Epoch // who is left alone has everything, or all that is left of it
+	}
+	if g.succeeds(&c) {
+		next.Complete = c.Epoch
+	}
+	if g.frost != unfrozen { // it can't save the new epoch
+		g.failed, g.learners = true, nil
 	}
 	next.Config, next.Asked = c, nil
 	wasPrimary := g.role == Primary && g.stage != returning

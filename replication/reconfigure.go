@@ -23,6 +23,9 @@ func (g *Group) Learn(s Server, now Instant) ([]Effect, error) {
 	if g.role != Primary || g.stage == returning || g.failed {
 		return nil, ErrNotPrimary
 	}
+	if g.frost != unfrozen && g.durable.Config.Copies == 1 { // after a restart it would serve reads without asking for an epoch
+		return nil, errFrozen
+	}
 	if !g.durable.Config.Has(s) && !slices.Contains(g.learners, s) {
 		g.learners = append(g.learners, s)
 		g.sync(s, now)
@@ -106,6 +109,8 @@ func (g *Group) watch(now Instant) {
 		g.resign(now)
 	case g.stage == returning:
 		g.resume(now)
+	case g.frost != unfrozen:
+		g.yield(now)
 	default:
 		if left := g.lost(now); len(left) > 0 {
 			g.leaveOut(left, now)

@@ -293,6 +293,7 @@ func (s *sim) order() {
 		if !p.up || p.paused > s.now || c == nil {
 			return
 		}
+		s.freeze(c)
 		if !s.calm && s.rng.IntN(4) == 0 {
 			s.remove(v, x)
 		}

@@ -35,6 +35,8 @@ type simPlan struct {
 
 // sim is one run: a whole cluster, its clients and its checks, in one goroutine.
 type sim struct {
+	freezes bool // see frozenSeeds
+
 	rng     *rand.Rand
 	plan    simPlan
 	bugs    bugs
@@ -223,7 +225,7 @@ func (s *sim) transmit(from, to int, deliver func()) {
 
 // simRun runs a seed and returns what went wrong, or "".
 func simRun(seed uint64, planted bugs, trace io.Writer) (failure string, stats simStats) {
-	s := &sim{rng: rand.New(rand.NewPCG(seed, 0x5eed)), bugs: planted, trace: trace}
+	s := &sim{freezes: seed >= frozenSeeds, rng: rand.New(rand.NewPCG(seed, 0x5eed)), bugs: planted, trace: trace}
 	defer func() {
 		stats = s.stats
 		switch f := recover().(type) {

@@ -42,7 +42,7 @@ type LearnerStatus struct {
 func (g *Group) inSync() bool {
 	switch g.role {
 	case Primary:
-		return g.stage == active && !g.failed
+		return g.stage == active && !g.failed && g.frost != yielded
 	case Follower:
 		// What is committed ends with a record: where it does not here, what came from another copy is damaged.
 		return g.aligned && g.begun && min(g.committed, g.persisted) >= g.serveFrom && g.whole >= g.committed && !g.failed

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 	"time"
 
 	"weed/client"
@@ -27,9 +28,10 @@ const receiveBytes = 12 << 20
 // serveVolumes creates the set that gives volumes their writers, and their part in their groups.
 func (s *Server) serveVolumes(store *storage.Store) {
 	self := replication.Server(s.node.Self.Name)
-	s.node.Links = link.New(link.Config{Self: self, Source: logSource{s.node, s.scrub}, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
+	source := logSource{s.node, s.scrub, new(sync.Map)}
+	s.node.Links = link.New(link.Config{Self: self, Source: source, Handler: frames{s.node}, Dial: s.dial, Logger: s.cfg.Logger,
 		ReceiveBytes: receiveBytes, Cluster: s.node.Cluster})
-	s.catchUp = &catchUp{Links: s.node.Links, copies: logSource{s.node, s.scrub}}
+	s.catchUp = &catchUp{Links: s.node.Links, copies: source}
 	s.node.Store = replica.NewSet(store, replica.Config{
 		Self: self, Life: s.nextLife(store), Links: s.catchUp, Masters: configurator{s, configure.New(s.reporting)}, Logger: s.cfg.Logger,
 		Former: replication.Server(s.node.Self.Former), Lease: s.cfg.Lease, Changed: func(blob.VolumeID) { s.beat.Kick() },
@@ -53,6 +55,8 @@ func (s *Server) dial(ctx context.Context, server string) (net.Conn, error) {
 type logSource struct {
 	node  *core.Node
 	scrub *scrub.Scrubber
+	// overdue has the directories of broken disks in which a read was given up and has not returned.
+	overdue *sync.Map
 }
 
 var _ link.Lender = logSource{}
@@ -66,11 +70,15 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 		return v.ReadLogOf(offset, p, of)
 	}
 	// A copy that catches up needs the disk. The link also carries the leases and all other volumes, so it must not hang with that disk.
+	dir := v.Directory()
+	if _, hangs := l.overdue.Load(dir); hangs && isOnBrokenDisk(v) {
+		return 0, v.Unwritable()
+	}
 	own, done := make([]byte, len(p)), make(chan error, 1)
 	go func() { done <- l.readOld(v, offset, own, of) }()
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
-	for v.ReadOnly()&storage.CauseDisk == 0 {
+	for {
 		select {
 		case err := <-done:
 			if err != nil {
@@ -79,12 +87,25 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 			return copy(p, own), nil
 		case <-look.C:
 		}
+		if isOnBrokenDisk(v) { // if the disk is only slow, the next attempt finds the bytes in the page cache
+			l.overdue.Store(dir, true)
+			go func() {
+				<-done
+				l.overdue.Delete(dir)
+			}()
+			return 0, v.Unwritable()
+		}
 	}
-	return 0, v.Unwritable()
 }
+
+func isOnBrokenDisk(v *replica.Volume) bool { return v.ReadOnly()&storage.CauseDisk != 0 }
 
 // readOld reads bytes that have been on the disk for a while, and so may be damaged. The protocol repeats a read that fails.
 func (l logSource) readOld(v *replica.Volume, offset int64, p []byte, of *replication.Origin) error {
+	if isOnBrokenDisk(v) { // its errors may pass, so no record is given up as lost
+		_, err := v.ReadLogOf(offset, p, of)
+		return err
+	}
 	marked, err := v.SalvageLogOf(offset, p, of)
 	if !l.scrub.MayMark(v, marked) {
 		return storage.ErrWait
