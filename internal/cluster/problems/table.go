@@ -129,7 +129,7 @@ var table = []row{
 		then: "Start them again with their directories, and they catch up by themselves."},
 	{kind: NeededDiskBroken, weight: Error,
 		what: "The disk of {dir} on {server} {state}.",
-		then: "Keep this disk: it has data that the other disks can't give yet. Repair those first, or add a disk.",
+		then: "Keep this disk: it has data that the other disks can't give yet. Replace any other broken disk. If no repair follows, stop the server, run fsck on this disk, and mount it again.",
 		details: []string{"Reason: {reason}.", "It is used again by itself when it works.",
 			"The repair reads what it can from this disk, and this advice changes when the disk is no longer needed.",
 			"If the disk stays unreadable, the check names what would be lost with it."},

@@ -138,6 +138,81 @@ func TestStripesAreRebuiltFromAReadOnlyDisk(t *testing.T) {
 	s.awaitRepair()
 }
 
+// putShared writes small objects. It returns the two disks of a volume with some of them, and a check of all objects.
+func (s *fourDisks) putShared() (pair []*loopdisk.Disk, wantAll func()) {
+	s.t.Helper()
+	s.put(4)
+	const objects, bytes = 30, 100_000
+	for i := range objects {
+		s.await(http.MethodPut, fmt.Sprint("/small", i), noiseFor(fmt.Sprint(i), bytes))
+	}
+	// The pair includes the disk without a seat, so the masters keep their majority.
+	last := s.serverOf(s.disks[3])
+	testcluster.WaitFor(s.t, "the last disk has a volume with blobs", func() error {
+		volumes, err := s.client.VolumeList(s.t.Context())
+		i := slices.IndexFunc(volumes, func(v client.Volume) bool {
+			return v.Column.Set == 0 && len(v.Copies) == 2 && v.Copies[0].FileCount > 0
+		})
+		if i < 0 {
+			return errors.Join(err, errors.New("no blobs are reported"))
+		}
+		others := slices.DeleteFunc(volumes[i].Copies, func(c client.VolumeCopy) bool { return c.Server == last })
+		if len(others) == 2 {
+			s.awaitShell(s.m, fmt.Sprintf("volume.move -volumeId=%d -from=%s -to=%s", volumes[i].ID, others[1].Server, last))
+		}
+		other := slices.IndexFunc(s.disks, func(d *loopdisk.Disk) bool { return s.serverOf(d) == others[0].Server })
+		pair = []*loopdisk.Disk{s.disks[other], s.disks[3]}
+		return nil
+	})
+	return pair, func() {
+		s.wantAll()
+		for i := range objects {
+			if a := s.await(http.MethodGet, fmt.Sprint("/small", i), ""); string(a.Body) != noiseFor(fmt.Sprint(i), bytes) {
+				s.t.Fatalf("object %d has other bytes", i)
+			}
+		}
+	}
+}
+
+func TestLastCopiesAreFetchedFromAReadOnlyDisk(t *testing.T) {
+	s := startFourDisks(t, "2G", loopdisk.New)
+	if s == nil {
+		return
+	}
+	pair, wantAll := s.putShared()
+	readOnly, dead := pair[0], pair[1]
+	dead.Fail()
+	s.awaitShell(s.m, "volume.list", "it has 1 of 2 copies")
+	wantAll()
+	readOnly.Abort()
+	s.awaitStatus("Keep this disk", true)
+	wantAll()
+	s.replace(dead)
+	s.awaitStatus("weed disk replace "+readOnly.Dir, true)
+	s.replace(readOnly)
+	wantAll()
+	s.awaitRepair()
+}
+
+func TestAReadOnlyDiskReturnsAfterTwoFaultsAtOnce(t *testing.T) {
+	s := startFourDisks(t, "2G", loopdisk.New)
+	if s == nil {
+		return
+	}
+	pair, wantAll := s.putShared()
+	readOnly, dead := pair[0], pair[1]
+	readOnly.Abort()
+	dead.Fail()
+	s.awaitStatus("weed disk replace "+dead.Dir, true)
+	s.replace(dead)
+	t.Log(s.awaitStatus("run fsck", true))
+	s.m.Term()
+	readOnly.Unmount()()
+	s.m.Restart()
+	wantAll()
+	s.awaitRepair()
+}
+
 func TestARebuildOfStripesPassesSlowBadSectors(t *testing.T) {
 	s := startFourDisks(t, "2G", loopdisk.NewWithSectors)
 	if s == nil {

@@ -162,7 +162,7 @@ func (h *Controller) whyAway(v *state.Volume) wire.Diagnosis {
 	} else if len(without) > 0 {
 		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it, restore the volume from a backup, or give it up with volume.forget", strings.Join(without, ", ")))
 	}
-	if orphans := plan.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
+	if orphans := h.adoptable(v); len(orphans) > 0 {
 		at := plan.Best(orphans).At.URL
 		parts = append(parts, fmt.Sprintf("%s has a copy that may be older: volume.adopt -volumeId=ID -server=%s accepts the older copy", at, at))
 	}
@@ -236,11 +236,21 @@ func (h *Controller) helpWithLostEnd(v *state.Volume) string {
 		return "no copy is complete, so none is served. Stop the server with the longest copy, and save its blobs with weed export"
 	}
 	const lost = "blobs that were written there return an error. "
-	if orphans := plan.Fitting(v, h.term.Tree.Strays(v.ID)); len(orphans) > 0 {
+	if orphans := h.adoptable(v); len(orphans) > 0 {
 		return lost + "Restart the server without these files, and volume.adopt -volumeId=ID -server=" + plan.Best(orphans).At.URL +
 			" accepts a copy that may be older"
 	}
 	return lost + "Bring its files back from a backup, or volume.export saves the others"
+}
+
+// adoptable returns the orphan replicas that may be offered in the place of a lost copy.
+func (h *Controller) adoptable(v *state.Volume) []topology.Stray {
+	return slices.DeleteFunc(plan.Fitting(v, h.term.Tree.Strays(v.ID)), func(o topology.Stray) bool { return isUnfilled(&o.Info) })
+}
+
+// isUnfilled reports whether a copy was never whole, and has no blobs.
+func isUnfilled(info *wire.VolumeInfo) bool {
+	return info.WholeIn == 0 && info.MaxKey == 0 && info.FileCount == 0
 }
 
 // removeOrphan is advice for a copy that has not been compared with its volume. Masters know a volume only by its id.
@@ -266,6 +276,8 @@ func (h *Controller) WhyStray(v *state.Volume, info *wire.VolumeInfo, name state
 		return "it has another log than its volume, and may come from another cluster: weed export saves its blobs, and weed disk giveup deletes it"
 	case plan.Newer(info, v):
 		return fmt.Sprintf("it is newer than what the masters have on record: volume.adopt -volumeId=ID -server=%s if they have lost their state", server)
+	case len(v.Members) < v.Copies() && (isUnfilled(info) || info.WholeIn == 0 && info.CopyEpoch > 0):
+		return "it is not a complete copy yet: keep the copy on " + h.term.AddressOf(v.Primary) + ", from which the masters fill it"
 	case len(v.Members) < v.Copies():
 		return fmt.Sprintf("its volume lacks a copy: volume.adopt -volumeId=ID -server=%s adds this copy", server)
 	case v.Copies() > 1 && info.CopyEpoch == 0 && plan.NeverMember(info):

@@ -61,6 +61,10 @@ func (d *decision) noteCopiesBacklog() {
 	t, idle := &d.Memory.Transfer, ""
 	if t.IsOpen() && d.Now.Sub(t.Moved) >= stuckAfter {
 		idle = fmt.Sprintf("there is no progress (%s: %s): check the disk and the network of %s", t.Why, cmp.Or(d.TransferWaits, t.Doing), d.Server(t.To).Address)
+		if d.hasBrokenSource() {
+			idle = fmt.Sprintf("the last copy can't be fetched from the broken disk of %s: keep that disk, repair its file system, and mount it again",
+				d.Server(d.Volume.Primary).Address)
+		}
 	}
 	if d.lacksMember() {
 		missing := int64(d.Volume.Copies()-len(d.Members)) * d.CopyBytes()

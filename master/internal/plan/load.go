@@ -35,6 +35,8 @@ type Need struct {
 	source state.ServerID   // whose disk is read, or ""
 	anyOf  []state.ServerID // the servers that may take the piece, if all are busy
 	listed bool             // such a server must have listed its shards
+	// mayStall says that the source is a broken disk. Such a job takes only the capacity of that server, and so holds up no other repair.
+	mayStall bool
 }
 
 // Admits reports whether the capacity for a step is free. n may be nil.
@@ -81,6 +83,10 @@ func (c *Cluster) Take(n *Need, to state.ServerID) (release func()) {
 		l.ofServer, l.ofMachine = map[state.ServerID]int{}, map[place.Machine]int{}
 	}
 	add := func(sign int) {
+		if n.mayStall {
+			l.ofServer[n.source] += sign * n.units
+			return
+		}
 		l.jobs, l.units = l.jobs+sign, l.units+sign*n.units
 		for _, s := range servers {
 			l.ofServer[s.Name] += sign * n.units

@@ -34,3 +34,18 @@ func TestCapacityGrowsWithTheDisks(t *testing.T) {
 		}
 	}
 }
+
+func TestJobsFromABrokenDiskHoldUpNoOthers(t *testing.T) {
+	c := &Cluster{Load: new(Load)}
+	c.SetServers(map[state.ServerID]*place.Server{
+		"broken": {Name: "broken", Presence: place.Ready, Disks: []wire.Disk{{State: "read-only"}}},
+		"new":    {Name: "new", Presence: place.Ready, Disks: make([]wire.Disk, 1)},
+	})
+	need, begun := &Need{units: CopyUnits, source: "broken", mayStall: true}, 0
+	for ; begun < 10 && c.Admits(need); begun++ {
+		c.Take(need, "new")
+	}
+	if begun != 2 || !c.Admits(&Need{units: CopyUnits, anyOf: []state.ServerID{"new"}}) {
+		t.Errorf("%d jobs have begun, with the load %+v", begun, c.Load)
+	}
+}

@@ -125,3 +125,6 @@ func (ms Members) gainBytes() uint64 {
 }
 
 func (ms Members) lostEnd() bool { return ms[0].Causes().Has(wire.ReadOnlyLostEnd) }
+
+// hasBrokenSource reports whether new copies have to be read from a disk that is out of service.
+func (ms Members) hasBrokenSource() bool { return ms[0].Causes().Has(wire.ReadOnlyDisk) }

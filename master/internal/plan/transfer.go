@@ -69,7 +69,7 @@ func (t *Transfer) yields() bool { return t.Why == forChange || t.Why == forSpre
 
 // begin returns the step that begins a transfer to one of some servers.
 func (f *Facts) begin(t Transfer, places ...*place.Server) Step {
-	need := &Need{units: CopyUnits, yields: t.yields(), source: f.Volume.Primary}
+	need := &Need{units: CopyUnits, yields: t.yields(), source: f.Volume.Primary, mayStall: f.hasBrokenSource()}
 	if o := f.OrphanOn(places[0].Name); o != nil {
 		if has, all := topology.ExtentOf(&o.Info), topology.ExtentOf(&f.Members[0].VolumeInfo); has.SameFile(all) && has.Length+littleBytes >= all.Length {
 			need.units, places = 1, places[:1]
@@ -141,7 +141,7 @@ func (d *decision) bring(t *Transfer) {
 		}
 	}
 	withdraw := func(failure error) { // a server that is down may come back with a new disk
-		d.add(Step{Action: Withdraw, Server: t.To, Failure: failure, blames: failure != nil && t.Tried && d.Server(t.To).Up})
+		d.add(Step{Action: Withdraw, Server: t.To, Failure: failure, blames: failure != nil && t.Tried && d.Server(t.To).Up && !d.hasBrokenSource()})
 	}
 	switch o := d.OrphanOn(t.To); {
 	case t.Withdrawn && d.Server(t.To).Up && d.mayDelete(d.copyOn(t.To)) == nil:
