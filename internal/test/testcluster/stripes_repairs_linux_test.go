@@ -175,14 +175,21 @@ func (s *fourDisks) putShared() (pair []*loopdisk.Disk, wantAll func()) {
 }
 
 func TestLastCopiesAreFetchedFromAReadOnlyDisk(t *testing.T) {
-	s := startFourDisks(t, "2G", loopdisk.New)
+	s := startFourDisks(t, "2G", loopdisk.New, "-master.repairDelay=10m") // no repair comes before the second fault
 	if s == nil {
 		return
 	}
 	pair, wantAll := s.putShared()
 	readOnly, dead := pair[0], pair[1]
 	dead.Fail()
-	s.awaitShell(s.m, "volume.list", "it has 1 of 2 copies")
+	testcluster.WaitFor(t, "all groups have removed the dead disk", func() error {
+		volumes, err := s.client.VolumeList(t.Context())
+		short := slices.DeleteFunc(volumes, func(v client.Volume) bool { return v.Column.Set != 0 || len(v.Copies) == 2 })
+		if len(short) == 0 || slices.ContainsFunc(short, func(v client.Volume) bool { return !strings.Contains(v.Reason, "it has 1 of 2 copies") }) {
+			return errors.Join(err, fmt.Errorf("%+v", short))
+		}
+		return nil
+	})
 	wantAll()
 	readOnly.Abort()
 	s.awaitStatus("Keep this disk", true)
