@@ -6,7 +6,9 @@ import (
 	"weed/internal/test/thin"
 )
 
-// frozenSeeds is the first history in which the disks of last copies turn read-only.
+// frozenSeeds is the first history in which the disks of last copies turn read-only. The masters keep their records in these
+// histories, because a frozen copy can't store who succeeded it. Otherwise history 1053450 has a stale read: see the limits in
+// docs/design/replication.md.
 const frozenSeeds = 1 << 20
 
 // freeze makes the disk of a last copy read-only for a while.
