@@ -29,6 +29,9 @@ func (s *sim) freeze(c *simCopy) {
 }
 
 func TestSimWithReadOnlyDisks(t *testing.T) {
+	if failure, _ := simRun(1055623, bugs{}, nil); failure != "" { // a power cut takes the end of the successor's log
+		t.Error(failure)
+	}
 	if seed, failure, _ := simAll(frozenSeeds, thin.Of(400), bugs{}); failure != "" {
 		t.Errorf("seed %d: %s", seed, failure)
 	}

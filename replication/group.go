@@ -171,8 +171,8 @@ func (g *Group) adopt(c Config, now Instant) {
 	if len(c.Members) == 1 && c.Has(g.self) {
 		next.Complete = c.Epoch // who is left alone has everything, or all that is left of it
 	}
-	if g.succeeds(&c) {
-		next.Complete = c.Epoch
+	if g.succeeds(&c) { // like any new member, it is complete only while its log reaches the start of the era
+		next.History = next.History.begin(c.Epoch, g.whole)
 	}
 	if g.frost != unfrozen { // it can't save the new epoch
 		g.failed, g.learners = true, nil
