@@ -6,9 +6,7 @@ import (
 	"weed/internal/test/thin"
 )
 
-// frozenSeeds is the first history in which the disks of last copies turn read-only. The masters keep their records in these
-// histories, because a frozen copy can't store who succeeded it. Otherwise history 1053450 has a stale read: see the limits in
-// docs/design/replication.md.
+// frozenSeeds is the first history in which the disks of last copies turn read-only.
 const frozenSeeds = 1 << 20
 
 // freeze makes the disk of a last copy read-only for a while.
@@ -29,8 +27,11 @@ func (s *sim) freeze(c *simCopy) {
 }
 
 func TestSimWithReadOnlyDisks(t *testing.T) {
-	if failure, _ := simRun(1055623, bugs{}, nil); failure != "" { // a power cut takes the end of the successor's log
-		t.Error(failure)
+	// A power cut takes the end of the successor's log. The masters lose their records, and hear of the frozen copy first.
+	for _, seed := range []uint64{1055623, 1053450} {
+		if failure, _ := simRun(seed, bugs{}, nil); failure != "" {
+			t.Errorf("seed %d: %s", seed, failure)
+		}
 	}
 	if seed, failure, _ := simAll(frozenSeeds, thin.Of(400), bugs{}); failure != "" {
 		t.Errorf("seed %d: %s", seed, failure)

@@ -105,7 +105,7 @@ func (s *sim) inflict(kind int, x *simServer) {
 		s.masters = max(s.masters, s.now+long)
 		s.refuse = s.rng.IntN(2) == 0
 	case faultForget:
-		if s.rng.IntN(4) == 0 && !s.freezes {
+		if s.rng.IntN(4) == 0 {
 			s.forget()
 		}
 	}

@@ -72,7 +72,7 @@ func (x *simServer) reportTo() {
 			continue
 		}
 		config := c.group.durable.Config
-		says.copies[i] = remains.Copy{Server: string(x.id), Epoch: config.Epoch, Primary: string(config.Primary)}
+		says.copies[i] = remains.Copy{Server: string(x.id), Epoch: config.Epoch, Primary: string(config.Primary), Replicated: config.Copies > 1}
 		for _, m := range config.Members {
 			says.copies[i].Members = append(says.copies[i].Members, string(m))
 		}

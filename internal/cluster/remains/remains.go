@@ -16,6 +16,8 @@ type Copy struct {
 	Epoch   uint64 // 0 if it knows none
 	Primary string
 	Members []string // the primary among them
+	// Replicated says that the volume should have several copies.
+	Replicated bool
 }
 
 // Missing says which of the servers that anybody remembers have not reported.
@@ -62,8 +64,10 @@ func Judge(copies []Copy, missing Missing) (Verdict, Copy) {
 		}
 	}
 	one := newest.Epoch > 0 && held > 0 && !slices.ContainsFunc(copies, differs)
+	// The only member may have passed the volume to a successor while its disk was read-only, and could not note that.
+	mayHaveYielded := newest.Replicated && len(newest.Members) == 1
 	switch {
-	case one && held == len(newest.Members):
+	case one && held == len(newest.Members) && !mayHaveYielded:
 		return Resume, newest
 	case missing.Awaited:
 		return Wait, newest

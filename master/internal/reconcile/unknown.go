@@ -80,7 +80,8 @@ func (u *unknown) copies(orphans []topology.Stray) (copies []remains.Copy, known
 			u.asked[at], known = s, false
 			continue
 		}
-		copies = append(copies, remains.Copy{Server: s.At.Name, Epoch: max(c.Epoch, c.reported), Primary: c.Primary, Members: c.Members})
+		copies = append(copies, remains.Copy{Server: s.At.Name, Epoch: max(c.Epoch, c.reported), Primary: c.Primary, Members: c.Members,
+			Replicated: s.Info.ReplicaPlacement != wire.ReplicaPlacement{}})
 	}
 	if !known {
 		async.Kick(u.due)
