@@ -33,6 +33,8 @@ type DownServer struct {
 
 // Down returns the servers that are down, sorted by name. It omits servers whose copies are not missed: ForgetServers removes their records.
 func (rg *Controller) Down() (servers []DownServer) {
+	rg.expiring.RLock()
+	defer rg.expiring.RUnlock()
 	late := rg.term.Late.Recent(rg.term.Clock.Now())
 	for s := range rg.term.Machine.View().Servers() {
 		if !node.HasReported(s) && !node.IsGivenUp(s) {

@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"sync"
+
 	"weed/internal/wire"
 	"weed/master/internal/allocate"
 	"weed/master/internal/groups"
@@ -37,6 +39,8 @@ type Controller struct {
 	Hosts       Recent[wire.HostTrouble]
 	Seats       Recent[wire.DiskSeat] // by the address of the disk's volume server
 	SeatTurn    SeatTurn
+
+	expiring sync.RWMutex // keeps Down from seeing a silent server before it counts as late
 }
 
 // New returns the controller of a term.

@@ -11,6 +11,7 @@ import (
 	"weed/master/internal/async"
 	"weed/master/internal/term"
 	"weed/master/state"
+	"weed/topology"
 )
 
 // expireServers drops the servers that have fallen silent. A late tick means that this process was paused, not the servers, so the servers
@@ -27,14 +28,24 @@ func (rg *Controller) expireServers() {
 		if last = now; now.Before(patienceUntil) {
 			continue
 		}
-		for _, at := range rg.term.Tree.Expire(rg.term.Now().Add(-rg.term.Lag.Allowance(rg.term.Cfg.Pulse))) {
+		for _, at := range rg.expire(now) {
 			rg.term.Log.Warn("volume server is silent: its volumes get no new blobs", "server", at.URL,
 				"dataCenter", at.DataCenter, "rack", at.Rack)
 			rg.to.Recovery.LoseSight(at.Name)
-			rg.term.Late.Note(at.Name, true, now) // until the probe knows better
 			rg.term.Jobs.Start(func() { _ = rg.probe(at.Name, refusalTime) })
 		}
 	}
+}
+
+// expire drops the silent servers. They count as late until a probe knows better.
+func (rg *Controller) expire(now time.Time) []*topology.Location {
+	rg.expiring.Lock()
+	defer rg.expiring.Unlock()
+	silent := rg.term.Tree.Expire(rg.term.Now().Add(-rg.term.Lag.Allowance(rg.term.Cfg.Pulse)))
+	for _, at := range silent {
+		rg.term.Late.Note(at.Name, true, now)
+	}
+	return silent
 }
 
 // maxAsked bounds the servers that askUnheard probes in one round. A new leader of thousands of servers must read their reports first.
