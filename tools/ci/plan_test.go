@@ -54,7 +54,7 @@ func TestEveryTestIsInTheGateOrInAPart(t *testing.T) {
 		}
 	}
 	// The lives are subtests, which assign does not see.
-	lists := regexp.MustCompile(`(?m)^var layouts = .*|steps string }\{.*`).FindAllString(read(t, "internal/test/life/story_test.go")+
+	lists := regexp.MustCompile(`(?m)^var layouts = .*|steps string }\{(?s:.*?)\}\}`).FindAllString(read(t, "internal/test/life/story_test.go")+
 		read(t, "internal/test/life/life_long_test.go"), -1)
 	want, got := captures(`"([a-z-]+)"`, strings.Join(lists, "")), captures(`LIFE_LAYOUT=(.*)`, commands)
 	if !slices.Equal(got, want) {
