@@ -74,15 +74,19 @@ func (l logSource) ReadLog(id blob.VolumeID, offset int64, p []byte, of *replica
 	if _, hangs := l.overdue.Load(dir); hangs && isOnBrokenDisk(v) {
 		return 0, v.Unwritable()
 	}
-	own, done := make([]byte, len(p)), make(chan error, 1)
-	go func() { done <- l.readOld(v, offset, own, of) }()
+	var readErr error
+	own, done := make([]byte, len(p)), make(chan struct{})
+	go func() {
+		defer close(done)
+		readErr = l.readOld(v, offset, own, of)
+	}()
 	look := time.NewTicker(100 * time.Millisecond)
 	defer look.Stop()
 	for {
 		select {
-		case err := <-done:
-			if err != nil {
-				return 0, err
+		case <-done:
+			if readErr != nil {
+				return 0, readErr
 			}
 			return copy(p, own), nil
 		case <-look.C:
