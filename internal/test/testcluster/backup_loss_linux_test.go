@@ -147,12 +147,12 @@ func TestAnInterruptedRestoreClosesTheStore(t *testing.T) {
 	p.want(1, "no unfinished restore", "weed restore -abandon", "-server="+old.at.Addr)
 	old.Kill()
 	for _, abandons := range []bool{false, true} {
-		c := p.twin(1)
+		c := newDiskMachines(t, 1).machines // with the further ports that -disks needs
+		c.secret = p.cluster.secret
 		m := c.all[0]
 		server, flags := "-server="+m.at.Addr, []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
 		if !abandons { // the metadata is a group
 			flags = append(flags, "-disks="+t.TempDir()+"/d{1...3}", "-disks.sameDevice", "-survive=1")
-			m.volume = newStripedStore(t, 1, 0).m.volume
 		}
 		c.alone(m, flags...)
 		c.awaitShell(m, "store.list", m.filerAt)

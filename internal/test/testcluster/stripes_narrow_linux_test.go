@@ -122,6 +122,7 @@ func TestOlderReleaseHandlesNarrowSets(t *testing.T) {
 	s.wipe(masters[1])
 	run(old, masters[1])
 	s.awaitRepair()
+	s.awaitWhole(masters[1].at.Addr) // only this machine knows whether its copy of the metadata is back
 	masters[2].Kill()
 	s.wantStriped("narrow")
 	s.wantStriped("older")
