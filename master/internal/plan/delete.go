@@ -152,10 +152,11 @@ func (f *Facts) orphanNeeds(code uint64) bool {
 }
 
 // mayHaveAbsentReaders is orphanNeeds for copies that nobody reports. A code has a copy more than it has parity shards. So with fewer
-// missing servers, one of its copies would be here.
+// missing servers, one of its copies would be here. Masters that were set back do not miss a machine that is younger than their records.
+// So the first disk of such a machine keeps its shards until the other disks have reported.
 func (f *Facts) mayHaveAbsentReaders(code uint64) bool {
 	for _, s := range f.Shards {
-		if s.Code == code && f.Missing > s.Parity {
+		if s.Code == code && (f.Missing > s.Parity || f.Growing) {
 			return true
 		}
 	}

@@ -141,6 +141,7 @@ func TestShardIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 		"too many shards are lost":    {retired, func(f *Facts) { f.Shards = f.Shards[:1] }, false},
 		"one server is away":          {retired, func(f *Facts) { withShardOf(f, retired).Missing = 1 }, true},
 		"all its readers may be away": {retired, func(f *Facts) { withShardOf(f, retired).Missing = 2 }, false},
+		"its readers may be joining":  {retired, func(f *Facts) { withShardOf(f, retired).Growing = true }, false},
 		"a member uses it":            {retired, func(f *Facts) { f.Members[1].Code = retired }, false},
 		"a member is missing":         {retired, dropMember, false},
 		"a member lags":               {retired, func(f *Facts) { f.Members[1].InSync = false }, false},
