@@ -3,8 +3,10 @@ package master
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -168,6 +170,27 @@ func TestGivenUpCopyBecomesNoMember(t *testing.T) {
 		t.Fatalf("%+v", now)
 	}
 	f.configure(wire.VolumeConfig{ID: 1, Epoch: 2, Primary: a.url, Members: []string{a.url}}).want(t, 200, `"epoch":2`)
+}
+
+// The primary may want a copy back just while that copy is deleted. The volume would then count a member without data.
+func TestCopyBecomesNoMemberDuringItsDeletion(t *testing.T) {
+	f := start(t, nil)
+	a, b, _ := paired(f, 0)
+	upgrade(a, b)
+	var during atomic.Pointer[[]string]
+	b.http.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == wire.PathVolumeDelete && during.Load() == nil {
+			f.configure(wire.VolumeConfig{ID: 1, Epoch: f.record(1).Epoch + 1, Primary: a.url, Members: urlsOf(a, b)})
+			during.Store(new(f.membersOf(1)))
+		}
+		b.ServeHTTP(w, r)
+	})
+	f.post("/vol/copies?replication=000").want(t, 200, `"volumes":1`)
+	f.pulses(2, a, b)
+	f.expect("the deletion", b.holds() == 0)
+	if members := *during.Load(); !slices.Equal(members, urlsOf(a)) {
+		t.Errorf("the members during the deletion are %v", members)
+	}
 }
 
 // A server that makes no progress is left for another one.

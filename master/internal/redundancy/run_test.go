@@ -90,6 +90,19 @@ func TestDeposedLeaderTakesNoStepForASet(t *testing.T) {
 	}
 }
 
+// Such a master still has its lease, but a recovered cluster has taken its volume servers over.
+func TestSupersededLeaderDeletesNothing(t *testing.T) {
+	f, c, _ := closedSet(t, 0)
+	f.Orders = obedient(func(string) error { return nil })
+	f.Pass(2 * f.Cfg.Pulse)
+	d := c.decide(c.look(), c.find(setKey(1)))
+	f.Lineage.Meet("elsewhere:9333", f.ClusterID().Next().String())
+	var err error
+	if f.Do(func() { err = c.take(d, &d.Steps[0]) }); !errors.Is(err, node.ErrNoLeader) || f.Machine.View().SetCount() != 1 {
+		t.Errorf("%d sets are left: %v", f.Machine.View().SetCount(), err)
+	}
+}
+
 // obedient is volume servers that carry out each command for which the function returns nil.
 type obedient func(path string) error
 
