@@ -29,6 +29,15 @@ const (
 // roughDays compares stripes and MinIO where a disk is dead, or clients are slow or read little.
 func (b isolatedBench) roughDays() error {
 	err := b.eachSurvivor(2, nil, func(s survivor) error {
+		// The first burst has no time for recycleMemory after the start. Without it, only the store that runs first would pay for the host.
+		start := s.start
+		s.start = func(disks slowDisks) (*gateway, error) {
+			s.start = start
+			if err := recycleMemory(3 * int(stripeJobs[0].bytes())); err != nil {
+				return nil, err
+			}
+			return start(disks)
+		}
 		return s.run(surviveDisks, s.firstBurst, s.slowUploads, s.deletions, s.ranges, s.degradedPuts)
 	})
 	if err != nil {
