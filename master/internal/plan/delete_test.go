@@ -136,21 +136,25 @@ func TestShardIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 		change  func(*Facts)
 		deleted bool
 	}{
-		"retired":                     {retired, func(*Facts) {}, true},
-		"its list is unknown":         {retired, func(f *Facts) { f.Servers[3].Presence = place.Unknown }, false},
-		"too many shards are lost":    {retired, func(f *Facts) { f.Shards = f.Shards[:1] }, false},
-		"one server is away":          {retired, func(f *Facts) { withShardOf(f, retired).Missing = 1 }, true},
-		"all its readers may be away": {retired, func(f *Facts) { withShardOf(f, retired).Missing = 2 }, false},
-		"its readers may be joining":  {retired, func(f *Facts) { withShardOf(f, retired).Growing = true }, false},
-		"a member uses it":            {retired, func(f *Facts) { f.Members[1].Code = retired }, false},
-		"a member is missing":         {retired, dropMember, false},
-		"a member lags":               {retired, func(f *Facts) { f.Members[1].InSync = false }, false},
-		"a member is being added":     {retired, func(f *Facts) { f.Memory.Transfer.To = "s2" }, false},
-		"a duplicate":                 {recorded, func(*Facts) {}, true},
-		"a member has old holders":    {recorded, func(f *Facts) { f.Members[1].Holders++ }, false},
-		"a member has not reported":   {recorded, func(f *Facts) { f.Members[1].Reported = false }, false},
-		"another shard is lost":       {recorded, func(f *Facts) { f.Shards = f.Shards[:2] }, false},
-		"it is about to take over":    {recorded, func(f *Facts) { f.Servers[0].Draining = true }, false},
+		"retired":                           {retired, func(*Facts) {}, true},
+		"its list is unknown":               {retired, func(f *Facts) { f.Servers[3].Presence = place.Unknown }, false},
+		"too many shards are lost":          {retired, func(f *Facts) { f.Shards = f.Shards[:1] }, false},
+		"one server is away":                {retired, func(f *Facts) { withShardOf(f, retired).Missing = 1 }, true},
+		"all its readers may be away":       {retired, func(f *Facts) { withShardOf(f, retired).Missing = 2 }, false},
+		"its readers may be joining":        {retired, func(f *Facts) { withShardOf(f, retired).Growing = true }, false},
+		"its volume is deleted":             {retired, func(f *Facts) { f.Volume, f.Removed = nil, true }, true},
+		"the same, before all reports":      {retired, func(f *Facts) { f.Volume, f.Removed, f.Blind = nil, true, true }, false},
+		"never encoded":                     {retired, func(f *Facts) { f.Volume.Erasure = nil }, true},
+		"never encoded, before all reports": {retired, func(f *Facts) { f.Volume.Erasure, f.Blind = nil, true }, false},
+		"a member uses it":                  {retired, func(f *Facts) { f.Members[1].Code = retired }, false},
+		"a member is missing":               {retired, dropMember, false},
+		"a member lags":                     {retired, func(f *Facts) { f.Members[1].InSync = false }, false},
+		"a member is being added":           {retired, func(f *Facts) { f.Memory.Transfer.To = "s2" }, false},
+		"a duplicate":                       {recorded, func(*Facts) {}, true},
+		"a member has old holders":          {recorded, func(f *Facts) { f.Members[1].Holders++ }, false},
+		"a member has not reported":         {recorded, func(f *Facts) { f.Members[1].Reported = false }, false},
+		"another shard is lost":             {recorded, func(f *Facts) { f.Shards = f.Shards[:2] }, false},
+		"it is about to take over":          {recorded, func(f *Facts) { f.Servers[0].Draining = true }, false},
 	} {
 		f := codedFacts()
 		c.change(f)
@@ -162,6 +166,25 @@ func TestShardIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 	f.Shards = f.Shards[1:]
 	if d := (&decision{Facts: f, record: f.Volume.Coding(), Outlook: Outlook{stuck: true}}); d.mayDelete(piece{code: recorded, on: f.Servers[3]}) == nil {
 		t.Error("the only intact file of a shard is deleted, to make way for a rebuild")
+	}
+}
+
+// While a shard is missing, a duplicate of another shard goes only if the rebuild needs its server.
+func TestDuplicateShardMakesWayOnlyForARebuild(t *testing.T) {
+	f := codedFacts()
+	f.Shards = f.Shards[:2]
+	goesFrom := func(server int) bool {
+		d := &decision{Facts: f, record: f.Volume.Coding(), Outlook: Outlook{stuck: true}}
+		return d.mayDelete(piece{code: f.Shards[0].Code, on: f.Servers[server]}) == nil
+	}
+	if !goesFrom(3) {
+		t.Error("the duplicate stays on the only free server")
+	}
+	if goesFrom(1) {
+		t.Error("the duplicate leaves a server that has another shard")
+	}
+	if f.Servers[3].Draining = true; goesFrom(3) {
+		t.Error("the duplicate leaves a server that is drained")
 	}
 }
 

@@ -249,6 +249,41 @@ func TestGuardsOfADissolvedSetWithShards(t *testing.T) {
 	}
 }
 
+// A copy that lacks a key is evidence that the stripe was deleted. So a job reads the best copy of a dissolved column.
+func TestGuardsOfASourceThatIsAVolume(t *testing.T) {
+	reads := func(f *SetFacts) bool { return f.memberOf(0) == &f.Volumes[0].Members[0] }
+	wantOnlyIf(t, reads, dissolvedSet, setChanges{
+		"it lags":          func(f *SetFacts) { f.Volumes[0].Members[0].InSync = false },
+		"it is damaged":    func(f *SetFacts) { f.Volumes[0].Members[0].ReadOnlyCauses = wire.ReadOnlyDamaged },
+		"it has no record": func(f *SetFacts) { f.Volumes[0].Volume = nil },
+	})
+	wantOnlyIf(t, reads, func() *SetFacts {
+		f := dissolvedSet()
+		f.Volumes[0].Members = []Member{{"0", true, wire.VolumeInfo{WholeIn: 2}}}
+		return f
+	}, setChanges{
+		"it has not reported":    func(f *SetFacts) { f.Volumes[0].Members[0].Reported = false },
+		"it has missed an epoch": func(f *SetFacts) { f.Volumes[0].Members[0].WholeIn-- },
+	})
+}
+
+// A rebuild, or a second attempt, would give out a new epoch and so void the twins.
+func TestDissolvingColumnGetsNoOtherSuccessor(t *testing.T) {
+	f := twinnedSet()
+	if s := setStepOf(f, RebuildColumn); s != nil {
+		t.Errorf("beside complete twins: %s", s.Doing)
+	}
+	f = drainedSet(4)
+	if f.Twinning = true; setStepOf(f, TwinColumn) != nil {
+		t.Error("twins are begun while others are being built")
+	}
+	f = dissolvedSet()
+	f.Reports, f.Memory.verified[1] = f.Reports[2:], false
+	if s := setStepOf(f, RebuildColumn); s != nil {
+		t.Errorf("when only parity is left: %s", s.Doing)
+	}
+}
+
 func TestGuardsOfAnAdoptedSet(t *testing.T) {
 	wantOnlyIf(t, func(f *SetFacts) bool { return nextRecord(f) != nil && !nextRecord(f).Dissolves() }, func() *SetFacts {
 		f := closedSet(4)
