@@ -53,6 +53,7 @@ type Enrollment struct {
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
 // If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names waits for no verdict.
+// Run also ends with an error if another server has given the store to other masters.
 func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(context.Context) error) error {
 	deps, err := deps.withDefaults()
 	if err != nil {
@@ -110,6 +111,7 @@ type storeReporter struct {
 	pin       *clusterid.Pin
 	addresses []string // of the masters
 	stranger  string   // the refusal that was logged
+	hasAsked  bool     // a report was sent, with whatever result
 
 	expires  bool      // see wire.ClockReport
 	searched time.Time // when expires was found out
@@ -166,7 +168,7 @@ func (r *storeReporter) keepReporting(ctx context.Context, asked func()) error {
 		}
 		cancel()
 		asked()
-		if errors.Is(err, ErrEmptyStore) {
+		if errors.Is(err, ErrEmptyStore) || errors.Is(err, errGivenAway) {
 			return err
 		}
 		wait := wire.StoreReportInterval
@@ -197,6 +199,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	}
 	if r.pin.Line() == 0 {
 		r.pin.Set(s.Line)
+	}
+	if err := r.defendMetadata(ctx); err != nil {
+		return err
 	}
 	// The id changes under a running server when a database loses its data.
 	if s.ID != r.report.ID {
@@ -267,13 +272,19 @@ func (r *storeReporter) noteDegraded(text string) {
 
 // send reports, and follows the verdict.
 func (r *storeReporter) send(ctx context.Context) error {
-	r.report.Clock = r.reportClock(ctx)
+	r.report.Clock, r.hasAsked = r.reportClock(ctx), true
 	verdict, err := r.masters.ReportStore(ctx, &r.report)
 	if errors.Is(err, client.ErrNotReached) && r.appeal(ctx) {
 		verdict, err = r.masters.ReportStore(ctx, &r.report)
 	}
-	if err == nil && !r.follows(&verdict) {
-		return client.ErrUnavailable
+	if err == nil {
+		if !r.follows(ctx, &verdict) {
+			return client.ErrUnavailable
+		}
+		if err := r.defendMetadata(ctx); err != nil { // the server may have been refused until now
+			return err
+		}
+		r.pin.SetRefusal("")
 	}
 	if r.deps.Clock != nil && (err == nil || errors.Is(err, client.ErrNoStores)) {
 		r.deps.Clock.Follow(verdict.Clock, r.deps.Now())

@@ -3,8 +3,10 @@ package filer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 
+	"weed/filer/internal/identity"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 )
@@ -27,11 +29,14 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 	if to == nil {
 		return false
 	}
-	if to.Theirs == r.pin.Wanted {
-		r.pin.Set(to.Theirs)
-		return true
-	}
 	var verdict wire.AppealVerdict
+	if to.Theirs == r.pin.Wanted {
+		err := r.takeMetadata(ctx)
+		if errors.Is(err, identity.ErrInUse) {
+			_ = r.masters.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict) // only so that status shows this server
+		}
+		return err == nil
+	}
 	if r.masters.PostJSON(ctx, to.Server, wire.PathAppeal, &a, &verdict) != nil {
 		verdict = wire.AppealVerdict{Refusal: to.Error()} // masters without a leader are strangers all the same
 	}
@@ -41,6 +46,42 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 	}
 	r.pin.Set(verdict.Store)
 	return true
+}
+
+// takeMetadata is a step of -acceptStore. The server is closed until it succeeds.
+func (r *storeReporter) takeMetadata(ctx context.Context) (err error) {
+	if !r.report.Empty {
+		err = r.identity.Take(ctx, r.pin.Wanted, r.alone)
+	}
+	switch {
+	case errors.Is(err, identity.ErrInUse):
+		r.noteStranger("-acceptStore is refused: " + err.Error() + ". A trial needs its own database. " +
+			"If that store is lost permanently, stop its filers and gateways, and restart this server")
+	case err != nil:
+		r.noteStranger("-acceptStore has not taken effect yet: " + err.Error())
+	default:
+		r.pin.Set(r.pin.Wanted)
+	}
+	return err
+}
+
+// errGivenAway ends a server. Closing it would not do, because its background work would delete chunks by the other store's metadata.
+var errGivenAway = errors.New("this server stops, because its metadata now belongs to another store")
+
+// defendMetadata objects to a handover, or returns errGivenAway if it is too late for that. A server that is refused does neither.
+func (r *storeReporter) defendMetadata(ctx context.Context) error {
+	if r.stranger != "" {
+		return nil
+	}
+	if owner := r.identity.NewOwner(r.pin.Line()); owner != 0 {
+		r.pin.SetRefusal(errGivenAway.Error())
+		return fmt.Errorf("%w, %s, after a start with -acceptStore. Start this server with the masters of that store. "+
+			"If that was a mistake, stop that store, and start this server once with -acceptStore=%s", errGivenAway, owner, r.pin.Line())
+	}
+	if r.hasAsked { // before that, this may be a server of the new store
+		_ = r.identity.Object(ctx, r.pin.Line(), r.Server) // the next look tries again
+	}
+	return nil
 }
 
 // probeMasters asks all masters at once, and leaves half of the time to the appeal.
@@ -57,17 +98,21 @@ func (r *storeReporter) probeMasters(ctx context.Context) []error {
 }
 
 // follows reports whether a verdict is of this server's store, and pins that store. Masters of releases up to 0.7.0 refuse no stranger themselves.
-func (r *storeReporter) follows(verdict *wire.StoreVerdict) bool {
+func (r *storeReporter) follows(ctx context.Context, verdict *wire.StoreVerdict) bool {
 	own, theirs := r.pin.Line(), clusterid.LineOf(verdict.Cluster)
-	if own.Differs(theirs) && own != verdict.OwnLine && theirs != r.pin.Wanted && !r.report.Empty {
-		r.noteStranger((&clusterid.StrangerError{Server: "the leading master", Theirs: theirs, Own: own}).Error() +
-			": correct -master. If the metadata is meant for those masters, start once with -acceptStore=" + theirs.String())
-		return false
+	if own.Differs(theirs) && own != verdict.OwnLine && !r.report.Empty {
+		if theirs != r.pin.Wanted {
+			r.noteStranger((&clusterid.StrangerError{Server: "the leading master", Theirs: theirs, Own: own}).Error() +
+				": correct -master. If the metadata is meant for those masters, start once with -acceptStore=" + theirs.String())
+			return false
+		}
+		if r.takeMetadata(ctx) != nil {
+			return false
+		}
 	}
 	if r.stranger = ""; theirs != 0 && theirs != own {
 		r.pin.Set(theirs)
 	}
-	r.pin.SetRefusal("")
 	return true
 }
 

@@ -38,6 +38,9 @@ type Identity struct {
 	version store.Version
 	own     clusterid.ID // the cluster of this server, once it was seen in the store
 	foreign time.Time    // when another cluster last replaced it there
+
+	handover handover // in the store, at the last Look
+	taking   taking
 }
 
 // New returns an Identity that has not read the store yet.
@@ -46,7 +49,12 @@ func New(s store.Store, log *slog.Logger, now func() time.Time) *Identity {
 }
 
 // Look reads the store, and gives it an id if it has none.
-func (i *Identity) Look(ctx context.Context) (Status, error) {
+func (i *Identity) Look(ctx context.Context) (_ Status, err error) {
+	defer func() {
+		if err != nil { // no server can object while the store is away
+			i.taking.since = i.now()
+		}
+	}()
 	id, err := chunks.Namespace(ctx, i.store)
 	if err != nil {
 		return Status{}, err
@@ -65,6 +73,11 @@ func (i *Identity) Look(ctx context.Context) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
+	h, err := i.readHandover(ctx) // after the id, because it is written before the id
+	if err != nil {
+		return Status{}, err
+	}
+	i.handover = h
 	i.cluster, _ = clusterid.Parse(string(text)) // Join replaces what is malformed
 	i.status.Line = i.cluster.Line()
 	i.version, i.status.Joined, i.status.Shared = version, version != 0, i.now().Sub(i.foreign) < sharedFor
@@ -113,9 +126,12 @@ func (i *Identity) Join(ctx context.Context, cluster string) error {
 	if own.Compare(i.own) != clusterid.Strange {
 		i.foreign = i.now()
 	} else if !i.cluster.IsZero() {
-		i.log.Warn("the metadata belongs to another store from now on",
-			"store", own.Line().String(), "before", i.cluster.Line().String())
+		i.logChange(own.Line())
 	}
 	i.own, i.cluster = own, own
 	return nil
+}
+
+func (i *Identity) logChange(to clusterid.Line) {
+	i.log.Warn("the metadata belongs to another store from now on", "store", to.String(), "before", i.cluster.Line().String())
 }

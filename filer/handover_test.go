@@ -1,0 +1,147 @@
+package filer
+
+import (
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"weed/client"
+	"weed/filer/internal/identity"
+	"weed/filer/store"
+	"weed/filer/store/storetest/memory"
+	"weed/internal/cluster/clusterid"
+	"weed/internal/meta/kv/raw"
+	"weed/internal/wire"
+)
+
+const realStore, trialStore clusterid.Line = 1, 2
+
+// sharedDatabase has a name, and belongs to realStore at first.
+type sharedDatabase struct {
+	t     *testing.T
+	store store.Store
+	now   time.Time
+}
+
+func newSharedDatabase(t *testing.T) *sharedDatabase {
+	d := &sharedDatabase{t, memory.New(store.Options{FIDs: func([]byte) ([]string, error) { return nil, nil }}), time.Now()}
+	t.Cleanup(func() { _ = d.store.Close() })
+	if _, err := d.store.Put(t.Context(), "/a", 0, store.Record{Value: []byte{1}}, store.Effects{}); err != nil {
+		t.Fatal(err)
+	}
+	d.writeBack()
+	return d
+}
+
+// writeBack does what a running server of 0.7.0 does.
+func (d *sharedDatabase) writeBack() {
+	if owner, version := d.owner(); owner != realStore {
+		if _, err := d.store.SetSetting(d.t.Context(), raw.SettingCluster, version, []byte(realStore.Cluster().String())); err != nil {
+			d.t.Fatal(err)
+		}
+	}
+}
+
+func (d *sharedDatabase) owner() (clusterid.Line, store.Version) {
+	text, version, _ := d.store.Setting(d.t.Context(), raw.SettingCluster)
+	return clusterid.LineOf(string(text)), version
+}
+
+// server returns a server whose master belongs to the store line.
+func (d *sharedDatabase) server(line, wanted clusterid.Line) *storeReporter {
+	master := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(wire.HeaderStore) != line.String() {
+			w.Header().Set(wire.HeaderStore, line.String())
+			w.WriteHeader(http.StatusMisdirectedRequest)
+			return
+		}
+		_ = json.NewEncoder(w).Encode(wire.StoreVerdict{Cluster: line.Cluster().String()})
+	}))
+	d.t.Cleanup(master.Close)
+	pin, addresses := &clusterid.Pin{Wanted: wanted}, []string{master.Listener.Addr().String()}
+	masters, err := client.New(client.Config{Masters: addresses, RetryWait: -1, Store: pin.Send})
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	d.t.Cleanup(func() { _ = masters.Close() })
+	log, now := slog.New(slog.DiscardHandler), func() time.Time { return d.now }
+	return &storeReporter{Enrollment: Enrollment{Server: "gateway:8333"}, store: d.store, pin: pin, masters: masters, addresses: addresses,
+		log: log, identity: identity.New(d.store, log, now), deps: &Deps{Now: now}}
+}
+
+// run lets servers report in each second, and returns the last result.
+func (d *sharedDatabase) run(seconds int, servers ...*storeReporter) (err error) {
+	for range seconds {
+		d.now = d.now.Add(time.Second)
+		for _, r := range servers {
+			if err = r.look(d.t.Context()); err == nil {
+				err = r.send(d.t.Context())
+			}
+		}
+	}
+	return err
+}
+
+func (d *sharedDatabase) want(r *storeReporter, line clusterid.Line, open bool) {
+	d.t.Helper()
+	if owner, _ := d.owner(); owner != line || r.pin.Line() != line || (r.pin.Refusal() == "") != open {
+		d.t.Fatalf("the metadata belongs to %v, and the server to %v, with the refusal %q", owner, r.pin.Line(), r.pin.Refusal())
+	}
+}
+
+func TestHandoverIsRefusedWhileTheMetadataIsInUse(t *testing.T) {
+	d := newSharedDatabase(t)
+	running, trial := d.server(realStore, 0), d.server(trialStore, trialStore)
+	for range 15 {
+		_ = d.run(1, running, trial)
+		d.want(running, realStore, true)
+		d.want(trial, realStore, false)
+	}
+	_ = d.run(15, trial) // the real server is being restarted
+	d.want(trial, realStore, false)
+	if !strings.Contains(trial.stranger, "in use by gateway:8333") {
+		t.Errorf("the log has %q", trial.stranger)
+	}
+	first, second := d.server(trialStore, trialStore), d.server(trialStore, trialStore)
+	_ = d.run(15, first, second, d.server(trialStore, 0))
+	d.want(first, trialStore, true)
+	d.want(second, trialStore, true)
+}
+
+func TestHandoverYieldsToAnOlderServer(t *testing.T) {
+	d := newSharedDatabase(t)
+	trial := d.server(trialStore, trialStore)
+	for range 10 {
+		_ = d.run(2, trial)
+		d.writeBack()
+		d.want(trial, realStore, false)
+	}
+}
+
+func TestHandoverStopsAServerThatWasCutOff(t *testing.T) {
+	d := newSharedDatabase(t)
+	away, restored := d.server(realStore, 0), d.server(trialStore, trialStore)
+	_ = d.run(1, away)
+	_ = d.run(15, restored)
+	if err := d.run(1, away); err == nil || away.pin.Refusal() == "" {
+		t.Fatalf("the former store's server goes on: %v", err)
+	}
+	if err := away.keepReporting(t.Context(), func() {}); err == nil || !strings.Contains(err.Error(), trialStore.String()) {
+		t.Errorf("it ends with %v", err)
+	}
+	d.want(restored, trialStore, true)
+}
+
+func TestHandoverOfEmbeddedMetadataDoesNotWait(t *testing.T) {
+	d := newSharedDatabase(t)
+	for _, to := range []clusterid.Line{trialStore, realStore} {
+		r := d.server(to, to)
+		r.alone = true
+		_ = d.run(1, r)
+		d.want(r, to, true)
+	}
+}
