@@ -69,25 +69,34 @@ func (r *Repo) Thin(ctx context.Context, keep Keep, now time.Time) (done Thinned
 }
 
 // surplus returns the points to remove. A point with a loss ages like any other point, but never takes the place of a good point.
+// Nor does a point of a release up to 0.7.0, which nobody has audited, take the place of a complete point.
 func (r *Repo) surplus(ctx context.Context, keep Keep, points []Entry, now time.Time) ([]Entry, error) {
 	surplus := keep.surplus(points, now)
 	if len(surplus) == 0 {
 		return nil, nil
 	}
-	var good []Entry
-	kept := map[string]bool{}
+	var good, complete []Entry
 	for _, e := range points {
 		switch p, err := r.Load(ctx, e); {
 		case err == nil && !p.HasLoss():
-			good, kept[e.Run] = append(good, e), true
+			if good = append(good, e); p.Complete {
+				complete = append(complete, e)
+			}
 		case err != nil && !isUnreadable(err) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		}
 	}
-	for _, e := range keep.surplus(good, now) {
-		delete(kept, e.Run)
+	for _, class := range [][]Entry{good, complete} {
+		kept := map[string]bool{}
+		for _, e := range class {
+			kept[e.Run] = true
+		}
+		for _, e := range keep.surplus(class, now) {
+			delete(kept, e.Run)
+		}
+		surplus = slices.DeleteFunc(surplus, func(e Entry) bool { return kept[e.Run] })
 	}
-	return slices.DeleteFunc(surplus, func(e Entry) bool { return kept[e.Run] }), nil
+	return surplus, nil
 }
 
 func (r *Repo) hasEnded(ctx context.Context, draft Entry, now time.Time) bool {
