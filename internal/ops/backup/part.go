@@ -57,7 +57,7 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 	}
 	for i := range s.Point.Stores {
 		names := &s.Point.Stores[i]
-		r := &partRestore{Part: part, source: s, blobs: blobs{source: s}}
+		r := &partRestore{Part: part, source: s, blobs: blobs{source: s}, deleted: deletions{source: s}}
 		for _, running := range stores {
 			if running.ID == names.ID || len(stores) == 1 {
 				r.into = running
@@ -67,10 +67,6 @@ func (s *Source) RestorePart(ctx context.Context, c *Cluster, part Part) (Tally,
 			return Tally{}, fmt.Errorf("the cluster runs %d metadata stores, and none of them is the saved store %s: start a filer or a gateway with that store", len(stores), names.ID)
 		}
 		if err = r.from(ctx, names); !errors.Is(err, errNotSaved) {
-			// A saved log still has the data of a chunk that the store has deleted by mistake, so no read shows that loss.
-			if r.tally.Lost == 0 && r.tally.Same > 0 && s.Point.Loss != "" {
-				s.warn("only the metadata of unchanged files and objects was compared, and the backup of this point has reported that %s", s.Point.Loss)
-			}
 			return r.tally, err
 		}
 	}
@@ -82,10 +78,11 @@ var errNotSaved = errors.New("the point has no such bucket, object or path")
 // partRestore restores a Part from one saved store.
 type partRestore struct {
 	Part
-	source *Source
-	into   *remote.Store
-	blobs  blobs
-	meter  *pace.Meter
+	source  *Source
+	into    *remote.Store
+	blobs   blobs
+	deleted deletions
+	meter   *pace.Meter
 	// checking paces the reads of contents that are not sent.
 	checking *pace.Meter
 
@@ -114,6 +111,7 @@ func (r *partRestore) from(ctx context.Context, names *repo.Names) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, saved.Close()) }()
+	defer r.deleted.saved.close()
 	var plan plan
 	defer plan.order.Close()
 	var restore unit
@@ -178,6 +176,9 @@ func (r *partRestore) offer(ctx context.Context, item *wire.RestoreItem, chunks 
 	// The store compares only metadata. What the point lacks, the store has probably lost too, so that must not count as unchanged.
 	if err == nil && !r.source.Point.Complete && (outcome == wire.Same || outcome == wire.Kept) {
 		_, err = io.Copy(io.Discard, r.checking.Reader(ctx, r.blobs.content(ctx, chunks)))
+	}
+	if err == nil && outcome == wire.Same && r.source.Point.Loss != "" {
+		err = r.deleted.check(ctx, chunks, func(bytes int64) error { return r.checking.Add(ctx, bytes) })
 	}
 	return outcome, err
 }

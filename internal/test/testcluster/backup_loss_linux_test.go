@@ -204,7 +204,7 @@ func TestRestoreAPartOfAnIncompletePoint(t *testing.T) {
 	_, err := s.client.Delete(t.Context(), s.rows()["k"][0].FID.String())
 	s.must(err)
 	s.wantTool(testcluster.Place{}, 1, "lacks data", "backup", "-all", "-to="+saved, "-master="+s.m.at.Addr)
-	s.wantTool(testcluster.Place{}, 0, "has reported that it lacks data", "restore", "-from="+saved, "-master="+s.m.at.Addr, "-bucket="+objectBucket[1:])
+	s.wantTool(testcluster.Place{}, 1, "the store had deleted", "restore", "-from="+saved, "-master="+s.m.at.Addr, "-bucket="+objectBucket[1:])
 	s.awaitShell(s.m, "volume.vacuum -garbageThreshold=0")
 	s.wantTool(testcluster.Place{}, 1, "lacks data", "backup", "-all", "-to="+saved, "-master="+s.m.at.Addr)
 	restore := func(text string, flags ...string) {
