@@ -75,6 +75,10 @@ func (all Drives) Hide(bucket, key string) bool {
 func (all Drives) EachHidden(ctx context.Context, bucket string, visit func(on Drive, key string) error) error {
 	var walk func(drive int, name string, isBelowKey bool) error
 	walk = func(drive int, name string, isBelowKey bool) error {
+		// A file that can't be read may be a key, or hide keys.
+		if _, err := os.Stat(all[drive].metaOf(bucket, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("look for keys that MinIO does not list: %w", err)
+		}
 		holder := all.holderOf(bucket, name)
 		if holder == drive && isBelowKey {
 			key, hasSlash := strings.CutSuffix(name, slashMark)
