@@ -14,8 +14,9 @@ import (
 
 // checkNoMinIO refuses to begin a store in MinIO's directory. The store would look healthy, and have none of the objects.
 func checkNoMinIO(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, ".minio.sys")); err != nil {
-		return nil //nolint:nilerr // it is not MinIO's
+	drive := minIODriveOf(dir)
+	if drive == "" {
+		return nil
 	}
 	// Only files prove a store. A directory may be a bucket, whatever its name.
 	for _, pattern := range []string{".weed.id", "*.dat", "cluster.secret", "master/raft.db", "filer/filer.db"} {
@@ -28,7 +29,20 @@ func checkNoMinIO(dir string) error {
 	}
 	return fmt.Errorf("%s holds the data of MinIO, which weed can't read in place. Start MinIO on it again, start weed on an empty directory, and copy with "+
 		"weed import -from=http://MINIO:9000. Then stop the writers, and repeat that with -finish: see docs/tasks/from-minio.md. "+
-		"A Compose file can do all that: see docs/tasks/minio-compose.md", dir)
+		"A Compose file can do all that: see docs/tasks/minio-compose.md", drive)
+}
+
+// minIODriveOf returns MinIO's directory if dir is that directory, or is in one of its buckets. Otherwise it returns "".
+func minIODriveOf(dir string) string {
+	if exists(filepath.Join(dir, ".minio.sys")) {
+		return dir
+	}
+	for at, err := filepath.Abs(dir); err == nil && at != filepath.Dir(at); at = filepath.Dir(at) {
+		if exists(filepath.Join(filepath.Dir(at), ".minio.sys", "buckets", filepath.Base(at))) {
+			return filepath.Dir(at)
+		}
+	}
+	return ""
 }
 
 // warnOfSeaweedFS reports the metadata and the settings of SeaweedFS's filer, when a filer or a gateway begins with an empty store in dir.

@@ -24,6 +24,16 @@ func TestNoStoreBeginsInMinIOsDirectory(t *testing.T) {
 	}
 }
 
+func TestNoStoreBeginsInABucketOfMinIO(t *testing.T) {
+	dir := t.TempDir()
+	testfiles.Write(t, filepath.Join(dir, ".minio.sys/buckets/photos/.metadata.bin/xl.meta"), nil)
+	for below, refused := range map[string]bool{"photos": true, "photos/2026": true, "weed": false} {
+		if err := checkNoMinIO(filepath.Join(dir, below)); (err != nil) != refused {
+			t.Errorf("%s: %v", below, err)
+		}
+	}
+}
+
 func TestSeaweedFSsMetadataIsNotPassedOver(t *testing.T) {
 	dir := t.TempDir()
 	warns := func() bool {
