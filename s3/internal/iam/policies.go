@@ -44,17 +44,28 @@ func listHolders(r *request) ([]element, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := []element{group("PolicyRoles"), flag("IsTruncated", false)}
-	for _, k := range []kind{ofUser, ofGroup} {
-		l := listing{}
+	kinds, both := []kind{ofUser, ofGroup}, listing{}
+	for _, k := range kinds {
 		for _, e := range v.Entries(keyring.Kind(k)) {
 			if slices.Contains(e.Policies, p.Name) && cmp.Or(r.Params.Get("EntityFilter"), k.title()) == k.title() {
-				l.add(e.Name, text(k.title()+"Name", e.Name), text(k.title()+"Id", v.id(e)))
+				both.add(k.title()+"/"+e.Name, text(k.title()+"Name", e.Name), text(k.title()+"Id", v.id(e)))
+			}
+		}
+	}
+	result, err := r.cut(both)
+	if err != nil {
+		return nil, err
+	}
+	for _, k := range kinds {
+		l := listing{}
+		for order, member := range both {
+			if strings.HasPrefix(order, k.title()) {
+				l[order] = member
 			}
 		}
 		result = append(result, l.all("Policy"+k.title()+"s"))
 	}
-	return result, nil
+	return append(result, group("PolicyRoles")), nil
 }
 
 func (k kind) attach(r *request) ([]element, error) {

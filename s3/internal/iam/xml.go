@@ -64,21 +64,26 @@ func (l listing) all(name string) element {
 
 // page returns the members after the call's Marker.
 func (r *request) page(name string, l listing) ([]element, error) {
+	end, err := r.cut(l)
+	if err != nil {
+		return nil, err
+	}
+	return append([]element{l.all(name)}, end...), nil
+}
+
+// cut removes the members that are not on the call's page, and returns the elements that say whether more follow.
+func (r *request) cut(l listing) ([]element, error) {
 	limit, err := r.number("MaxItems", 100, 1, 1000)
 	if err != nil {
 		return nil, err
 	}
-	list, last := group(name), ""
-	for _, order := range slices.Sorted(maps.Keys(l)) {
-		if order <= r.Params.Get("Marker") {
-			continue
-		}
-		if len(list.children) == limit {
-			return []element{list, flag("IsTruncated", true), text("Marker", last)}, nil
-		}
-		list.children, last = append(list.children, l[order]), order
+	maps.DeleteFunc(l, func(order string, _ element) bool { return order <= r.Params.Get("Marker") })
+	if len(l) <= limit {
+		return []element{flag("IsTruncated", false)}, nil
 	}
-	return []element{list, flag("IsTruncated", false)}, nil
+	last := slices.Sorted(maps.Keys(l))[limit-1]
+	maps.DeleteFunc(l, func(order string, _ element) bool { return order > last })
+	return []element{flag("IsTruncated", true), text("Marker", last)}, nil
 }
 
 // number returns a numeric parameter.
