@@ -70,6 +70,9 @@ func TestCopyCommands(t *testing.T) {
 		{line: "server.drain a:1", script: map[string][]string{"/server/drain": {"409 not enough space for 1 of the 2 volumes on a:1"}}, fails: "not enough space for 1 of the 2"},
 		{line: "server.drain a:1", script: map[string][]string{"/server/drain": {`{"server":"a:1","left":1,"stuck":[{"volumeId":3,"reason":"no free volumes left"}]}`}},
 			fails: "1 volume left on a:1, and there is no progress; volume 3: no free volumes left"},
+		{line: "server.drain a:1", fails: "do not remove the disk yet", script: map[string][]string{ // a leader of 0.7.0 reports no seats
+			"/server/drain": {`{"left":0}`}, "/disk/list": {`{"disks":[{"server":"a:1","dir":"/mnt/a","machine":"alpha"}]}`},
+			"/cluster/status": {`{"members":[{"machine":"alpha"}]}`}}},
 		{line: "server.drain -undo a:1", script: map[string][]string{"/server/drain": {`{"server":"a:1","left":1}`}},
 			out: "a:1 is used again.\n", order: "POST /server/drain?server=a%3A1&undo=true"},
 		{line: "server.drain -dryRun a:1", script: map[string][]string{"/server/drain/check": {`{"left":2}`}},

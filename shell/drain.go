@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"weed/client"
+	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 )
 
@@ -109,6 +110,11 @@ func (c *serverDrain) await(ctx context.Context, e *Env, order client.DrainOrder
 		}
 		d, failures = now, 0
 		if d.Left == 0 && len(d.Moving) == 0 {
+			if d.Seat == "" && c.dir == "" && !c.isMachine { // a leader of 0.7.0 reports no seats
+				if c.dir, err = ownDiskOf(ctx, e, c.server); err != nil {
+					return "", false, fmt.Errorf("its blobs have moved, but it is not known whether a master needs the disk of %s: %w", c.server, err)
+				}
+			}
 			done, err = c.hasSeatLeft(d.Seat, idle)
 			return drainProgress(&d), done, err
 		}
@@ -122,6 +128,21 @@ func (c *serverDrain) await(ctx context.Context, e *Env, order client.DrainOrder
 		return drainProgress(&d), false, nil
 	})
 	return d, err
+}
+
+// ownDiskOf returns the directory of a volume server of -disks, or "" for any other server.
+func ownDiskOf(ctx context.Context, e *Env, server string) (string, error) {
+	masters, err := e.Client.ClusterStatus(ctx)
+	if err != nil || !slices.ContainsFunc(masters.Members, func(m client.Member) bool { return m.Machine != "" }) {
+		return "", err
+	}
+	list, err := e.disks(ctx)
+	for _, d := range list.Disks {
+		if d.Server == server && d.Role == "" && problems.HasOwnDisks(&masters, d.Machine) {
+			return d.Dir, nil
+		}
+	}
+	return "", err
 }
 
 // hasSeatLeft decides on a drain whose volumes have left, and whose seat has been in a state for so many polls.
