@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"weed/client"
@@ -64,7 +66,8 @@ func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
 		}
 		// One lost stripe must not keep all others out of the backup. The wait for the columns that are away is not repeated for each set.
 		late := time.Since(since) > remote.Patience
-		if (late || c.job.lacksStripes) && c.survey != nil && c.survey.HasEnough() {
+		if (late || c.job.lacksStripes) && c.survey != nil && !remote.IsDenied(err) {
+			c.giveUp()
 			return lacking, nil
 		}
 		if late || remote.IsDenied(err) || !pause.For(ctx, remote.RetryPause) {
@@ -73,6 +76,17 @@ func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
 		if err := c.job.run.Flush(); err != nil { // the next try reads the indexes
 			return 0, err
 		}
+	}
+}
+
+// giveUp leaves in the draft what the target has of the set. Without k columns, nobody knows what else it has.
+func (c *setCopy) giveUp() {
+	if c.survey.HasEnough() {
+		return
+	}
+	c.job.lacksStripes = true
+	for position := range c.wanted.All() {
+		c.job.noteUnread(c.volumes[position].ID)
 	}
 }
 
@@ -92,6 +106,9 @@ func (c *setCopy) try(ctx context.Context) (lacking int, _ error) {
 		return 0, err
 	}
 	if err := c.open(ctx, set); err != nil {
+		return 0, err
+	}
+	if err := c.dropReused(ctx); err != nil {
 		return 0, err
 	}
 	if err := c.addMissing(ctx); err != nil {
@@ -187,6 +204,46 @@ func (c *setCopy) isNamed(key blob.Key) bool {
 // isOutdated reports whether the rows name another stripe with this key. A store that returns to a snapshot gives its keys out again.
 func (c *setCopy) isOutdated(key blob.Key, cookie blob.Cookie) bool {
 	return c.isNamed(key) && c.named[key] != cookie
+}
+
+// dropReused is isOutdated for the stripes of a store that is left out, whose cookies only the columns know. A store that returns to a
+// snapshot gives out all keys above some key again. So the search goes down to the first stripe that matches, which is usually the highest.
+func (c *setCopy) dropReused(ctx context.Context) error {
+	if len(c.job.SkipStores) == 0 {
+		return nil
+	}
+	cookies := map[blob.Key]blob.Cookie{}
+	for _, column := range c.columns {
+		for _, s := range column.segments {
+			for _, f := range s.Fragments {
+				cookies[blob.Key(f.Key)] = blob.Cookie(*f.Cookie)
+			}
+		}
+	}
+	for _, key := range slices.Backward(slices.Sorted(maps.Keys(cookies))) {
+		have, matching := c.survey.Of(key).Have, 0
+		if have == 0 || c.isNamed(key) {
+			continue
+		}
+		err := c.survey.Read(key, have, func(_ int, f stripe.Fragment) error {
+			if f.Cookie == cookies[key] {
+				matching++
+			} else {
+				delete(c.saved, key)
+			}
+			return cmp.Or(ctx.Err(), c.job.saveIfDue(ctx, nil))
+		})
+		if err != nil {
+			return err
+		}
+		if matching >= len(c.volumes) { // fewer fragments may be left on a disk that has not returned to the snapshot
+			break
+		}
+	}
+	for _, column := range c.columns {
+		column.keep(func(f repo.Fragment) bool { return c.saved[blob.Key(f.Key)] != 0 })
+	}
+	return nil
 }
 
 func (c *setCopy) addMissing(ctx context.Context) error {

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,6 +33,7 @@ type memorySet struct {
 	rows    map[blob.Key][][]byte           // the data of the live stripes
 	cookie  blob.Cookie                     // of all stripes
 	lacking int                             // stripes, in the last point
+	skipped []string                        // if there are any, the backup sees no rows
 	ended   bool                            // the set has no record
 }
 
@@ -116,11 +116,14 @@ func (s *memorySet) backUp() (*repo.Point, error) {
 	ctx, named := s.t.Context(), map[blob.Key]blob.Cookie{}
 	run, err := s.repo.Begin(ctx, "000102030405060708090a0b0c0d0e0f", false)
 	check(s.t, err)
-	j := &job{Options: &Options{}, repo: s.repo, run: run, clock: trustedtime.New(), sets: s}
+	j := &job{Options: &Options{SkipStores: s.skipped}, repo: s.repo, run: run, clock: trustedtime.New(), sets: s}
 	for key := range s.rows {
-		named[key] = s.cookie
+		if s.skipped == nil {
+			named[key] = s.cookie
+		}
 	}
 	for _, named := range []map[blob.Key]blob.Cookie{nil, named} {
+		run.Draft.Unread = nil
 		sets, _ := j.draftVolumes([]client.Volume{{ID: 14, Column: wire.Column{Set: 7, First: 10, Data: 3, Parity: 2}}})
 		c := &setCopy{job: j, listed: sets[0], volumes: run.Draft.Volumes, meter: j.Begin("", -1), named: named}
 		s.lacking, err = c.run(ctx)
@@ -218,8 +221,10 @@ func TestLostStripesAreReported(t *testing.T) {
 			t.Errorf("the point is %+v: %v", p, err)
 		}
 		s.columns[1] = nil
-		if _, err := s.backUp(); err == nil || !strings.Contains(err.Error(), "can't be copied") {
-			t.Errorf("with two of five columns: %v", err)
+		for _, s.skipped = range [][]string{nil, {"other"}} {
+			if p, err := s.backUp(); err != nil || !slices.Equal(p.Unread, []uint32{10, 11, 12}) || p.Volumes[1].Column.Bytes < testPieceBytes {
+				t.Errorf("with two of five columns, the point is %+v: %v", p, err)
+			}
 		}
 	})
 }

@@ -34,13 +34,17 @@ func (c *volumeCopy) giveUp(ctx context.Context) (gone bool, err error) {
 	if err := c.job.noteAwaited(ctx, c.volume.ID); err != nil {
 		return false, fmt.Errorf("volume %d can't be copied: %w", c.volume.ID, err)
 	}
-	p := &c.job.run.Draft
-	at, _ := slices.BinarySearch(p.Unread, c.volume.ID)
-	p.Unread = slices.Insert(p.Unread, at, c.volume.ID)
+	c.job.noteUnread(c.volume.ID)
 	if c.end > c.inDraft.Length() { // otherwise the copy has started again, and the earlier log has more
 		err = c.update(ctx)
 	}
 	return c.inDraft.Log.Bytes == 0, cmp.Or(err, c.saveIfDue(ctx))
+}
+
+func (j *job) noteUnread(id uint32) {
+	p := &j.run.Draft
+	at, _ := slices.BinarySearch(p.Unread, id)
+	p.Unread = slices.Insert(p.Unread, at, id)
 }
 
 // noteAwaited lets the wait for one volume count for all volumes that are degraded now, or are on the same server.
