@@ -434,3 +434,36 @@ func (s *shared) removeAll() {
 		return err
 	})
 }
+
+func TestTrialDoesNotTakeADatabaseInUse(t *testing.T) {
+	t.Parallel()
+	database, home, trial := "-redis.server="+redistest.Start(t).Addr(), testcluster.New(t), testcluster.New(t)
+	home.StartMaster()
+	home.StartVolume()
+	running := home.StartFiler(database)
+	put := func(f *testcluster.Server) {
+		t.Helper()
+		testcluster.WaitFor(t, "a file is stored", func() error {
+			return testcluster.Do(http.MethodPut, f.URL("/a"), "text").Want(http.StatusCreated)
+		})
+	}
+	put(running)
+	trial.StartMaster()
+	v, taker := trial.StartVolume(), trial.StartFiler()
+	trial.WaitWritable()
+	taker.Term()
+	taker.Restart(database, "-acceptStore="+storeOf(t, v.Dir))
+	testcluster.WaitFor(t, "the trial is refused", func() error {
+		if !strings.Contains(taker.Log(), "still in use by "+running.Addr) {
+			return errors.New(taker.Log())
+		}
+		return nil
+	})
+	wantAnswer(t, testcluster.Do(http.MethodDelete, taker.URL("/a"), ""), http.StatusServiceUnavailable, "another store")
+	put(running)
+
+	running.Term()
+	taker.Term()
+	taker.Restart()
+	put(taker)
+}
