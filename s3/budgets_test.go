@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"weed/client"
 	"weed/filer/objects"
 	"weed/internal/cluster/failures"
 	"weed/internal/http/budget"
@@ -29,6 +30,23 @@ func TestStatusNamesABudgetThatRefuses(t *testing.T) {
 	g.blobs.before(func(context.Context) error { return budget.Fragments.Refuse(objects.ErrBusy) })
 	g.as(rootKey, "GET", "/bkt/k", "").want(503, "SlowDown")
 	wantRefusalOf(t, tally, budget.Fragments)
+}
+
+func TestStatusNamesADownloadThatBreaksOff(t *testing.T) {
+	for cause, want := range map[error]int{client.ErrUnavailable: 1, net.ErrClosed: 0} {
+		tally := new(failures.Tally)
+		g := start(t, Config{Guard: &httpx.Guard{Failures: tally}})
+		g.as(rootKey, "PUT", "/bkt/k", strings.Repeat("x", 100_000)).want(200, "")
+		g.blobs.mu.Lock()
+		g.blobs.breaks = cause
+		g.blobs.mu.Unlock()
+		conn, _ := g.dial(g.sign(rootKey, "GET", "/bkt/k", ""))
+		_, _ = io.Copy(io.Discard, conn)
+		conn.Close()
+		if got := tally.Recent(); len(got) != want {
+			t.Errorf("after %q the status gets %+v", cause, got)
+		}
+	}
 }
 
 func TestStatusNamesTheLimitOfConnections(t *testing.T) {

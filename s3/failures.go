@@ -3,12 +3,16 @@ package s3
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"net/http"
+	"strings"
 
 	"weed/client"
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/cluster/failures"
+	"weed/internal/http/download"
 	"weed/internal/http/httpx"
 	"weed/internal/wire"
 	"weed/s3/internal/reply"
@@ -31,4 +35,15 @@ func (c *exchange) noteOutcome(status int, err error) {
 	} else if !guard.NoteRefusal(c.http, c.kindOfRequest(), err) && httpx.IsFault(status, err, blameless) {
 		guard.NoteFailure(c.http, c.kindOfRequest(), reply.Cause(err))
 	}
+}
+
+// Watch implements reply.LateErrors. The body outlives the exchange.
+func (c *exchange) Watch(body io.ReadCloser) io.ReadCloser {
+	s, ctx, kind, path := c.server, c.http, c.kindOfRequest(), strings.Clone(c.Path)
+	return download.Watch(body, func(err error) {
+		if !errors.Is(err, objects.ErrGone) { // otherwise a client has replaced the object
+			s.cfg.Guard.NoteFailure(ctx, kind, download.Cause)
+			s.log.Error("a response was interrupted", "path", path, "error", err)
+		}
+	})
 }

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/iotest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -41,6 +42,7 @@ type blobs struct {
 	data    map[blob.FileID][]byte
 	opening func(ctx context.Context) error // see before
 	begun   chan struct{}                   // see nextUpload
+	breaks  error                           // if set, a content ends with it after one byte
 }
 
 func (b *blobs) Upload(_ context.Context, _, _ string, r io.Reader, _ int64) (*objects.Upload, error) {
@@ -76,6 +78,9 @@ func (b *blobs) Open(ctx context.Context, chunks []codec.Chunk, start, length in
 	var all []byte
 	for _, c := range chunks {
 		all = append(all, b.data[c.FID]...)
+	}
+	if b.breaks != nil {
+		return io.NopCloser(io.MultiReader(bytes.NewReader(all[:1]), iotest.ErrReader(b.breaks))), nil
 	}
 	return io.NopCloser(bytes.NewReader(all[start : start+length])), nil
 }

@@ -73,6 +73,7 @@ var floors = []floor{
 	{packages: "internal/erasure", may: []string{"internal/blob", "internal/crcmath", "internal/disk/vfs"}},
 	{packages: "internal/erasure/columnclient", may: []string{"client", "internal/blob", "internal/disk/iosched", "internal/erasure/...", "internal/wire"}},
 	{packages: "internal/erasure/stripe/...", may: []string{"internal/blob", "internal/erasure/...", "internal/wire"}},
+	{packages: "internal/http/download", may: []string{"client"}},
 	// The subjects of internal, from the bottom up. Only the tools in ops may import a server.
 	subject("text"),
 	subject("task"),

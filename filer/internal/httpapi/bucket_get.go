@@ -177,7 +177,7 @@ func (c *bucketCall) getObject() error {
 		return nil
 	}
 	chunks.NameBody(body, string(c.path))
-	c.http.Response.SetBodyStream(body, int(length)) // the response closes body
+	c.api.sendContent(c.call, body, length)
 	return nil
 }
 

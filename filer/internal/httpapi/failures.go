@@ -3,6 +3,7 @@ package httpapi
 import (
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"weed/filer/objects"
 	"weed/filer/store"
 	"weed/internal/cluster/failures"
+	"weed/internal/http/download"
 	"weed/internal/http/httpx"
 	"weed/internal/http/imaging"
 	"weed/internal/wire"
@@ -41,6 +43,19 @@ func (a *Server) noteFailure(r *call, row *httpx.ErrorRow, err error) {
 	if isOfClient && !a.cfg.Guard.NoteRefusal(r.http, kind, err) && httpx.IsFault(row.Status, err, blameless) {
 		a.cfg.Guard.NoteFailure(r.http, kind, row.Cause())
 	}
+}
+
+// sendContent counts a body that breaks off as a failed request. The response closes the body.
+func (a *Server) sendContent(r *call, body io.ReadCloser, length int64) {
+	ctx := r.http // the body outlives the call
+	if kind, isOfClient := r.kindOfRequest(); isOfClient {
+		body = download.Watch(body, func(err error) {
+			if !errors.Is(err, objects.ErrGone) { // otherwise a client has replaced the object
+				a.cfg.Guard.NoteFailure(ctx, kind, download.Cause)
+			}
+		})
+	}
+	ctx.Response.SetBodyStream(body, int(length))
 }
 
 // mayHaveChosenPlace reports whether the client says where its data goes. A resumed upload, an append and a copy may take that

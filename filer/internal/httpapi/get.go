@@ -139,7 +139,7 @@ func (a readRoutes) sendFile(r *call, path store.Path, e *tree.Entry) error {
 	if len(ranges) > 1 { // each body holds the chunks only while it is open, so hold them between ranges, too
 		s.release = a.Chunks.Hold(e.Chunks).Release
 	}
-	return r.send(s, ranges)
+	return a.send(r, s, ranges)
 }
 
 // evaluate evaluates the conditions of a request. It returns the Range to serve, or nil for the whole content. done is true if the response is
@@ -176,7 +176,7 @@ func (r *call) ranges(ranged []byte, size int64) ([]httprange.Range, error) {
 }
 
 // send responds with ranges of a content, or with the whole content.
-func (r *call) send(s *shown, ranges []httprange.Range) error {
+func (a readRoutes) send(r *call, s *shown, ranges []httprange.Range) error {
 	status, part := http.StatusPartialContent, httprange.Range{Length: s.size}
 	var several *httprange.Multipart
 	length := s.size
@@ -214,7 +214,7 @@ func (r *call) send(s *shown, ranges []httprange.Range) error {
 		if s.release != nil {
 			body = &releasingBody{body, s.release}
 		}
-		r.http.Response.SetBodyStream(body, int(length))
+		a.sendContent(r, body, length)
 	}
 	r.describe(s)
 	r.status(status)

@@ -63,7 +63,7 @@ func (a readRoutes) sendResized(r *call, path store.Path, e *tree.Entry) (bool, 
 		return false, err
 	}
 	httpx.Hurry(r.http)
-	return true, r.send(s, ranges)
+	return true, a.send(r, s, ranges)
 }
 
 // inspect reads the start of a file as an image header.

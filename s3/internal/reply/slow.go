@@ -8,9 +8,12 @@ import (
 	"time"
 )
 
-// LateErrors is called with an error that comes after the status 200 was sent. It returns the element that ends the document.
+// LateErrors takes the errors that come after the status 200 was sent.
 type LateErrors interface {
+	// LateError returns the element that ends the document.
 	LateError(err error) []byte
+	// Watch returns a body that reports its failure.
+	Watch(body io.ReadCloser) io.ReadCloser
 }
 
 // Pending reports whether the work of Slowly goes on after the handler has returned. The work still uses the request.

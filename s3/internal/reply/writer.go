@@ -32,7 +32,7 @@ type Writer struct {
 	pending bool
 }
 
-// To returns the writer of a request's response. Only Slowly needs late.
+// To returns the writer of a request's response. Only Slowly and long streams need late.
 func To(ctx *fasthttp.RequestCtx, late LateErrors) Writer { return Writer{http: ctx, late: late} }
 
 // Set adds a header, and keeps the case of its name, because SDKs show the names of metadata as they arrive.
@@ -99,6 +99,9 @@ func (w *Writer) Stream(body io.ReadCloser, length int64) {
 		w.http.Response.SkipBody = true
 		w.http.Response.Header.SetContentLength(int(length))
 		return
+	}
+	if length > shortBytes { // a short body has all but arrived when it is open
+		body = w.late.Watch(body)
 	}
 	w.http.Response.SetBodyStream(body, int(length))
 }
