@@ -49,7 +49,7 @@ func restoreFolder(p *place) error {
 	} else if err != nil {
 		return err
 	}
-	// A rewind also undoes later writes. So it runs only if it still does the same to the same keys as in the preview.
+	// A rewind also undoes later writes. So it runs only if it still does the same to the same versions as in the preview.
 	at := to.UTC().Format(rewindTime)
 	sum, err := p.rewind(ctx, to, true)
 	dryRun := err != nil || string(p.form().Peek("previewed")) != sum.digest
@@ -127,7 +127,7 @@ func (p *place) rewind(ctx context.Context, to time.Time, dryRun bool) (rewindSu
 		}
 		sum.began, from = cmp.Or(sum.began, step.Began), step.Next
 		for _, e := range step.Entries {
-			fmt.Fprintf(digest, "%s %q %q\n", e.Action, e.Key, e.ID)
+			fmt.Fprintf(digest, "%s %q %q %q\n", e.Action, e.Key, e.ID, e.Replaces)
 			sum.keys[e.Action]++
 			sum.bytes += e.Size
 			if len(sum.first) < shown {

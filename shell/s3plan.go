@@ -60,7 +60,7 @@ func (b *inBucket) followPlan(e *Env, send func(marker string) (gateway.Plan, er
 			sum.Began = step.Began
 		}
 		for _, entry := range step.Entries {
-			p := s3Planned(entry)
+			p := s3Planned{Action: entry.Action, Key: entry.Key, ID: entry.ID, Rule: entry.Rule, Size: entry.Size}
 			sum.Entries, sum.Bytes = sum.Entries+1, sum.Bytes+p.Size
 			sum.Actions[p.Action]++
 			if err := b.print(e, p, p.write); err != nil {

@@ -42,6 +42,14 @@ type Rewound struct {
 // Source returns the version that is restored, without its content. It is nil for the other actions.
 func (r *Rewound) Source() *Object { return r.then }
 
+// Replaces returns the version that is current before the rewind, or "" if the key has no object.
+func (r *Rewound) Replaces() string {
+	if r.now == nil {
+		return ""
+	}
+	return r.now.Version()
+}
+
 // RewindOptions select a step of a rewind.
 type RewindOptions struct {
 	To           time.Time // versions of the same millisecond count as older, because listings show no finer times

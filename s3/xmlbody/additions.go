@@ -70,6 +70,7 @@ type Plan struct {
 type Planned struct {
 	Action, Key string
 	ID          string // of the version or the upload, if any
+	Replaces    string // the version that is current before a rewind, if any
 	Rule        string // of lifecycle
 	Size        int64
 }
@@ -88,6 +89,7 @@ func (p *Plan) AppendXML(dst []byte) []byte {
 		w.optional("Id", e.ID)
 		w.optional("Rule", e.Rule)
 		w.num("Size", e.Size)
+		w.optional("Replaces", e.Replaces)
 		w.close("Entry")
 	}
 	w.optionalNum("Omitted", p.Omitted)

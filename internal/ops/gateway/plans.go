@@ -22,6 +22,7 @@ type Plan struct {
 type Planned struct {
 	Action, Key string
 	ID          string `xml:"Id"` // of the version or the upload, if any
+	Replaces    string // the version that is current before a rewind, if any
 	Rule        string // of lifecycle
 	Size        uint64
 }

@@ -185,6 +185,8 @@ func TestConsoleRestoresFolder(t *testing.T) {
 	page = s.submit(restore, "since the last preview. This hides 2 objects", confirmation(page, at)...)
 	has(404, "<d>/<a>")
 	has(200, "<d>/new", "<d>/after the preview")
+	s.want(201, Do("PUT", s.m.URL("/ui/data?"+formOf("bucket", "films", "key", "<d>/new", "replace", "yes")), "later", s.cookie, "X-Form-Token: "+s.token))
+	page = s.submit(restore, "since the last preview. This hides 2 objects", confirmation(page, at)...)
 
 	undo := moment.FindString(s.submit(restore, "Restored 2 objects", confirmation(page, at)...))
 	has(200, "<d>/<a>", "<d>/sub/b")

@@ -39,7 +39,7 @@ func (h *Handlers) rewind(c *call.Request) error {
 		// A rewind to Began undoes this one. It would take versions of the same millisecond for older.
 		plan := xmlbody.Plan{Began: c.Clock.Stamp(c.Now).Add(-time.Millisecond), Next: next}
 		for _, k := range keys {
-			plan.Entries = append(plan.Entries, xmlbody.Planned{Action: string(k.Action), Key: k.Key, ID: k.VersionID, Size: k.Size})
+			plan.Entries = append(plan.Entries, xmlbody.Planned{Action: string(k.Action), Key: k.Key, ID: k.VersionID, Replaces: k.Replaces(), Size: k.Size})
 		}
 		return plan.AppendXML(nil), nil
 	}, nil)
