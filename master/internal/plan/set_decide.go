@@ -145,7 +145,8 @@ func (d *setDecision) tend() {
 	// Gateways have reserved keys in an open set, so only its closing ends their stripes at once.
 	closes := d.dissolves || breaks && recorded || d.NoStripes || d.count(d.isSpent) > 0 || d.excess(d.Set.Holders()) > 0 || d.isOutdone()
 	for position := range d.Set.Columns {
-		closes = !d.taken(position) && d.replace(position) || closes || d.holder(position).Draining
+		// A former column that has come back may have deleted stripes. Only closed columns can prove that, and so let it go.
+		closes = !d.taken(position) && d.replace(position) || closes || d.holder(position).Draining || len(d.formers(position)) > 0
 	}
 	if closes && d.Set.State == state.Writable {
 		d.record(d.Set.In(state.ReadOnly), "closing")
