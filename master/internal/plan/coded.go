@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -171,13 +172,23 @@ func (c *coded) relocate() {
 			(c.Server(c.code.Holders[s.Number]).Draining || c.movedTo(c.code, s.Number) == c.Server(s.On))
 		// Where some blocks can't be computed, a shard without them still protects all other blobs.
 		partial := c.conditions[s.Number] == lost && c.lacksBlocks()
-		if !s.Damaged && (needed || better) || partial {
+		if !s.Damaged && (needed || better || c.spreadsBetter(s.Number, s.On)) || partial {
 			code := *c.code
 			code.Holders = holders
 			c.writeCode(code, fmt.Sprintf("recording shard %d on %s", s.Number, c.Server(s.On).Address))
 			return
 		}
 	}
+}
+
+// spreadsBetter reports whether an intact duplicate of a shard keeps the rule for machines, racks and data centers better than the recorded
+// shard. Such a duplicate takes over even on a draining server, and then needs a good place to leave it.
+func (c *coded) spreadsBetter(number int, on state.ServerID) bool {
+	moved := *c.code
+	moved.Holders = slices.Clone(moved.Holders)
+	moved.Holders[number] = on
+	s := c.listed(&moved, number)
+	return s != nil && !s.Damaged && !slices.Contains(c.code.Holders, on) && !c.noWorse(&moved, c.code.Holders)
 }
 
 // knowsHolders reports whether a member looks for the shards where the record has them.
@@ -206,6 +217,8 @@ func (c *coded) switchMembers() {
 			c.Waits = fmt.Sprintf("the volume server %s is too old for erasure coding: upgrade it", c.Server(m.Name).Address)
 		case c.count(intact) < len(c.conditions):
 			c.Waits = "a full copy stays until all shards are there"
+		case !c.Tight && c.rule().Excess(c.code.Scheme, c.code.Holders) > 0: // a full store needs this space for the better code
+			c.Waits = cmp.Or(c.Waits, "a full copy stays, because the shards survive less than its replication")
 		default:
 			c.use(m, "replacing the copy on %s by the shards")
 		}

@@ -56,11 +56,13 @@ func (d *decision) tendCode() {
 	case d.foreignCode() != nil:
 		d.adopt(d.foreignCode())
 	case d.record.Code.ID != 0:
+		d.tendLateMembers()
 		newCoded(d).tend()
 	case draft != nil:
 		d.frees = true
 		d.continueDraft(draft)
 	default:
+		d.tendLateMembers()
 		d.deleteShards()
 		d.encode()
 	}
@@ -98,23 +100,14 @@ func (d *decision) foreignCode() *Member {
 	})
 }
 
-// adopt records the code of a member. Its scheme and its holders come from the servers' lists.
-func (d *decision) adopt(m *Member) {
+// codeOf returns the code of a member, with the scheme and the holders from the servers' lists. Without any shard, the scheme is zero.
+func (f *Facts) codeOf(m *Member) state.Code {
 	code := state.Code{ID: m.Code, Floor: m.CompactFloor, Revision: m.CompactRevision}
-	found := slices.DeleteFunc(slices.Clone(d.Shards), func(s Shard) bool { return s.Code != code.ID })
+	found := slices.DeleteFunc(slices.Clone(f.Shards), func(s Shard) bool { return s.Code != code.ID })
 	for _, s := range found {
 		if scheme := (state.Scheme{Data: s.Data, Parity: s.Parity}); scheme.Check() == nil {
 			code.Scheme = scheme
 		}
-	}
-	if d.AwaitsLists() {
-		d.Waits = "some volume servers have not listed their shards yet"
-		return
-	}
-	if code.Scheme.Data == 0 {
-		d.Margin, d.Trouble.Kind = -1, wire.TroubleTooFewShards
-		d.Trouble.Reason = "its blobs are in shards, but no volume server that is up has any of them: start the servers that held them"
-		return
 	}
 	code.Holders = make([]state.ServerID, code.Scheme.Shards())
 	for _, damaged := range []bool{false, true} {
@@ -124,7 +117,40 @@ func (d *decision) adopt(m *Member) {
 			}
 		}
 	}
-	d.writeCode(code, "recording the shards that its members use")
+	return code
+}
+
+// adopt records the code of a member.
+func (d *decision) adopt(m *Member) {
+	switch code := d.codeOf(m); {
+	case d.AwaitsLists():
+		d.Waits = "some volume servers have not listed their shards yet"
+	case code.Scheme.Data == 0:
+		d.Margin, d.Trouble.Kind = -1, wire.TroubleTooFewShards
+		d.Trouble.Reason = "its blobs are in shards, but no volume server that is up has any of them: start the servers that held them"
+	default:
+		d.writeCode(code, "recording the shards that its members use")
+	}
+}
+
+// tendLateMembers is for members that have missed a compaction, and whose code is not on record. Nobody repairs their shards, so they
+// follow the others at once.
+func (d *decision) tendLateMembers() {
+	for i := range d.Members {
+		m := &d.Members[i]
+		if m.Code == 0 || m.Code == d.record.Code.ID || !d.current(m) {
+			continue
+		}
+		c := &coded{decision: d, code: new(d.codeOf(m))}
+		found := slices.DeleteFunc(slices.Clone(c.code.Holders), func(name state.ServerID) bool { return name == "" })
+		switch {
+		case len(found) < max(c.code.Scheme.Data, 1):
+		case !c.knowsHolders(m):
+			c.use(m, "telling %s where the shards are")
+		case d.settled():
+			d.compact("completing a compaction")
+		}
+	}
 }
 
 // compact adds a compaction of all copies, if it is the volume's turn.

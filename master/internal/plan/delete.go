@@ -140,7 +140,8 @@ func (d *decision) isSpareShard(p piece) bool {
 	// A duplicate adds protection while other shards are missing, unless it keeps them from the only server that is left.
 	needless := c.count(intact) == len(c.conditions) || c.stuck && !p.on.Draining && !slices.Contains(code.Holders, p.on.Name)
 	// The duplicate of a shard that is to move may be about to be recorded.
-	return needless && c.conditions[p.number] == intact && (!c.leaves(p.number) || !c.mayTake(code, p.number, p.on))
+	takesOver := c.leaves(p.number) && c.mayTake(code, p.number, p.on) || c.spreadsBetter(p.number, p.on.Name)
+	return needless && c.conditions[p.number] == intact && !takesOver
 }
 
 // orphanNeeds reports whether an orphan replica reads from a code, and may have data that the volume lacks. Masters with other records
