@@ -11,6 +11,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -109,16 +110,21 @@ func (c *cluster) alive() (all []*server) {
 func (c *cluster) start(name replication.Server, disk *vfs.Mem, first *replication.Config) *server {
 	c.t.Helper()
 	s := &server{c: c, name: name, disk: disk}
-	store, err := storage.OpenStore(disk, []storage.Directory{{Path: "/d", MaxVolumes: 10}}, storage.Config{Sync: c.policy})
+	store := storage.NewStore([]storage.Directory{{Path: "/d", MaxVolumes: 10}}, storage.Config{Sync: c.policy})
+	isReadOnly := errors.Is(disk.Remove("/d/probe"), syscall.EROFS)
+	listing, err := store.OpenDirectory(0, disk, isReadOnly)
 	if err != nil {
 		c.t.Fatal(err)
 	}
+	listing.Load()
+	listing.Enter(storage.UseAll)
+	store.CheckSpace()
 	s.links = link.New(link.Config{
 		Self: name, Source: s, Handler: s, MinBackoff: time.Millisecond, MaxBackoff: 20 * time.Millisecond,
 		Dial: func(_ context.Context, to string) (net.Conn, error) { return c.dial(name, replication.Server(to)) },
 	})
 	s.set = NewSet(store, Config{Self: name, Links: s.links, Masters: c, Lease: c.lease, GiveUp: 6 * c.lease})
-	if err := s.set.Rejoin(); err != nil {
+	if _, err := s.set.Admit(listing, isReadOnly, nil); err != nil {
 		c.t.Fatal(err)
 	}
 	v, ok := s.set.Volume(volume)

@@ -145,7 +145,10 @@ func (s *Set) Admit(l *storage.Listing, readOnly bool, yields func(served *stora
 	volumes := make([]*Volume, len(admitted))
 	for i, found := range admitted {
 		volumes[i] = Serve(found)
-		// A copy that can't save an epoch would never serve as a member. The only copy needs no group to be read.
+		if readOnly { // before it tries to save an epoch
+			volumes[i].disable()
+		}
+		// A volume without replication needs no group to be read, and could not save an epoch.
 		if kept, _ := decodeKept(found.Kept()); !readOnly || kept.Config.Copies != 1 || !slices.Equal(kept.Config.Members, []replication.Server{s.cfg.Self}) {
 			err = errors.Join(err, s.rejoin(volumes[i]))
 		}

@@ -148,7 +148,7 @@ func (m *Member) configure(c replication.Config) {
 				m.v.carryOut(m.group.ConfigureFailed(n.now()))
 				return
 			}
-			m.v.carryOut(m.group.Configured(inForce, n.now()))
+			m.adopt(inForce)
 		})
 	})
 }

@@ -97,6 +97,7 @@ func (m *Member) join(kept replication.Durable, fresh bool) error {
 		if v.Unwritable() != nil {
 			m.disk = failed
 		}
+		m.freeze()
 		m.publish()
 		v.member.Store(m)
 		v.carryOut(m.group.Tick(s.now()))
@@ -264,8 +265,14 @@ func (m *Member) uncovered(by replication.Server) {
 // Configured tells the replica of a configuration that the masters have.
 func (m *Member) Configured(c replication.Config) {
 	if c.Epoch > m.Status().Config.Epoch {
-		m.v.Post(func() { m.v.carryOut(m.group.Configured(c, m.set.now())) })
+		m.v.Post(func() { m.adopt(c) })
 	}
+}
+
+// adopt is Configured in a turn.
+func (m *Member) adopt(c replication.Config) {
+	m.freeze() // a member that rests has not noticed its broken disk
+	m.v.carryOut(m.group.Configured(c, m.set.now()))
 }
 
 // Change orders the primary to change who holds the volume: to add a server, take that order back, drop a member

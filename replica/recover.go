@@ -69,10 +69,10 @@ func (m *Member) Renew(why error) {
 	})
 }
 
-// alone reports whether this is the only copy.
+// alone reports whether this is the only copy. A frozen copy stays that until its successor has taken over.
 func (m *Member) alone() bool {
 	s := m.Status()
-	return s.Role == replication.Primary && len(s.Config.Members) == 1
+	return s.Role == replication.Primary && (len(s.Config.Members) == 1 || s.Frozen)
 }
 
 func (m *Member) fail(err error) {

@@ -68,7 +68,11 @@ func (g *Group) sendConfig(to Server) {
 	g.send(to, Message{Kind: MsgConfig, Config: &c})
 }
 
-func (g *Group) save() { g.emit(Effect{Kind: EffectSave, Durable: g.durable}) }
+func (g *Group) save() {
+	if !g.frozen {
+		g.emit(Effect{Kind: EffectSave, Durable: g.durable})
+	}
+}
 
 // cut drops what lies behind an offset. What lies before is durable then, too: nothing else would tell so of what
 // was written before the cut and has not been reported.

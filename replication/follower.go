@@ -2,7 +2,7 @@ package replication
 
 // report tells about this server's log.
 func (g *Group) report(round uint64) Message {
-	m := Message{Kind: MsgReport, Round: round, Life: g.leases.life, Offset: knowsMore | maySucceed, Length: g.length, History: g.durable.History}
+	m := Message{Kind: MsgReport, Round: round, Life: g.leases.life, Offset: knowsMore, Length: g.length, History: g.durable.History}
 	if g.origin != (Origin{}) {
 		origin := g.origin
 		m.Origin = &origin

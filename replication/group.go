@@ -55,11 +55,10 @@ type Group struct {
 
 	// Of the primary.
 	stage    stage
-	frost    frost
+	frozen   bool    // see Freeze
 	syncTo   int64   // what lies below is to be synced by all members, whatever their policies
 	proposed []int64 // ends of proposals that are not committed, in order
 	progress map[Server]*progress
-	rounds   uint64   // the latest that was begun; none has the number of another, even one of a server forgotten
 	learners []Server // to be made members
 	wishes   wishes
 
@@ -171,10 +170,12 @@ func (g *Group) adopt(c Config, now Instant) {
 	if len(c.Members) == 1 && c.Has(g.self) {
 		next.Complete = c.Epoch // who is left alone has everything, or all that is left of it
 	}
-	if g.succeeds(&c) { // like any new member, it is complete only while its log reaches the start of the era
-		next.History = next.History.begin(c.Epoch, g.whole)
+	// Nothing was committed in the epochs that it did not save. It was a member of them all, because a copy that returns has to save that.
+	mayHaveYielded := g.mayHaveBeenFrozen() && c.Primary == g.self && len(c.Members) == 2
+	if mayHaveYielded {
+		next.Complete = c.Epoch
 	}
-	if g.frost != unfrozen { // it can't save the new epoch
+	if g.frozen && (c.Primary != g.self || next.Complete != c.Epoch || old.Copies == 1) { // it would have to save this epoch
 		g.failed, g.learners = true, nil
 	}
 	next.Config, next.Asked = c, nil
@@ -197,7 +198,7 @@ func (g *Group) adopt(c Config, now Instant) {
 		g.stage = returning
 		return
 	}
-	if renamed && !wasPrimary && len(g.members) > 0 {
+	if mayHaveYielded || renamed && !wasPrimary && len(g.members) > 0 {
 		// It has restarted, and nobody has compared the logs for this epoch. Another member may have what this server had not synced.
 		g.stage = returning
 		g.save()
@@ -317,6 +318,9 @@ func (g *Group) Receive(from Server, m Message, now Instant) []Effect {
 
 func (g *Group) receive(from Server, m *Message, now Instant) {
 	if m.Config != nil {
+		if m.Config.Primary == g.self && g.mayHaveBeenFrozen() {
+			return // a successor may have taken over since
+		}
 		g.adopt(*m.Config, now)
 	}
 	epoch := g.durable.Config.Epoch

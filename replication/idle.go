@@ -53,5 +53,5 @@ func (g *Group) Due() Instant {
 func (g *Group) Stands(s *Status) bool {
 	return s.Config.Epoch == g.durable.Config.Epoch && s.Role == g.role && s.Active == (g.stage == active) &&
 		s.InSync == g.inSync() && s.Returning == (g.stage == returning) && s.Failed == g.failed && s.WholeIn == g.wholeIn() &&
-		s.Inherits == inherits(g)
+		s.Inherits == inherits(g) && s.Frozen == (g.frozen && !g.failed)
 }

@@ -70,6 +70,8 @@ type Leases struct {
 	bugs    bugs
 	// ticked is the time of the last Tick, and resumed the time of the last Tick that came late. Both are 0 before.
 	ticked, resumed atomic.Int64
+	// rounds counts the rounds of all groups. Their numbers ascend across restarts, because a frozen member may lead an epoch again.
+	rounds atomic.Uint64
 
 	mu    sync.Mutex // guards peers and all but granted of each
 	peers map[Server]*pair
@@ -117,7 +119,7 @@ type ask struct {
 }
 
 // NewLeases makes the leases of a server that starts now. The numbers of its lives ascend from start to start
-// by more than it can make asks.
+// by more than it can make asks or begin rounds.
 func NewLeases(life uint64, times Times, now Instant) *Leases {
 	return &Leases{life: life, times: times, started: now, limits: defaultLimits, peers: map[Server]*pair{}}
 }

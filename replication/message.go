@@ -34,11 +34,8 @@ const (
 	MsgReceived
 )
 
-// The bits in the Offset of a MsgReport say what its sender understands. Releases up to 0.5.0 send 0, and ignore the field.
-const (
-	knowsMore  = 1 // Message.More
-	maySucceed = 2 // it can take over from a frozen primary, since 0.8.0
-)
+// knowsMore is the Offset of a MsgReport from a server that understands Message.More. Releases up to 0.5.0 send 0, and ignore the field.
+const knowsMore = 1
 
 // Message is what servers of a group tell each other.
 type Message struct {

@@ -23,7 +23,7 @@ var ErrNotYet = errors.New("the copy is not in a state to be compacted: try agai
 // MayCompact returns nil if the log may be compacted up to an offset, else ErrNotYet. All that is below must be
 // committed, so that no other log differs from it there but by its origin.
 func (g *Group) MayCompact(floor int64) error {
-	if floor > g.committed || !g.inSync() || len(g.learners) > 0 || g.frost != unfrozen {
+	if floor > g.committed || !g.inSync() || len(g.learners) > 0 || g.frozen {
 		return ErrNotYet
 	}
 	return nil

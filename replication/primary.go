@@ -15,22 +15,21 @@ var defaultLimits = limits{shipment: 1 << 20, window: 4<<20 + 64<<10, stretch: 3
 
 // progress is what the primary knows of the log of another server.
 type progress struct {
-	round      uint64
-	life       uint64
-	phase      phase
-	knowsMore  bool
-	maySucceed bool
-	next       int64   // what is shipped next
-	acked      int64   // up to where it is durable there
-	received   int64   // up to where it is written there; at least acked
-	goal       int64   // what a server is to have acknowledged before it is made a member: all that was there when it began
-	known      int64   // up to where it has said that it knows what is committed
-	told       int64   // up to where it was told
-	moved      Instant // when it last came forward, or was last spoken to
-	resent     int64   // what was shipped from before this was sent once more: gaps there are known
-	align      Message // that it has not answered yet
-	history    History
-	origin     Origin // of its log, while it lacks bytes below where that was compacted
+	round     uint64
+	life      uint64
+	phase     phase
+	knowsMore bool
+	next      int64   // what is shipped next
+	acked     int64   // up to where it is durable there
+	received  int64   // up to where it is written there; at least acked
+	goal      int64   // what a server is to have acknowledged before it is made a member: all that was there when it began
+	known     int64   // up to where it has said that it knows what is committed
+	told      int64   // up to where it was told
+	moved     Instant // when it last came forward, or was last spoken to
+	resent    int64   // what was shipped from before this was sent once more: gaps there are known
+	align     Message // that it has not answered yet
+	history   History
+	origin    Origin // of its log, while it lacks bytes below where that was compacted
 }
 
 // phase is how far a round has come.
@@ -46,6 +45,9 @@ const (
 func (g *Group) lead(now Instant) {
 	g.cut(g.whole)
 	g.proposed, g.syncTo = g.proposed[:0], 0
+	if g.frozen { // its successor will be the only copy
+		g.syncTo = g.length
+	}
 	epoch := g.durable.Config.Epoch
 	if g.durable.History.Last().Epoch < epoch {
 		g.durable.History = g.durable.History.begin(epoch, g.length)
@@ -69,8 +71,7 @@ func (g *Group) sync(s Server, now Instant) {
 		p = &progress{}
 		g.progress[s] = p
 	}
-	g.rounds++
-	*p = progress{round: g.rounds, acked: -1, moved: now}
+	*p = progress{round: g.leases.life + g.leases.rounds.Add(1), acked: -1, moved: now}
 	g.sendSync(s, p)
 }
 
@@ -106,7 +107,7 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 		if p.phase == syncing {
 			to, reset := g.meet(m)
 			p.phase, p.life, p.next, p.known, p.origin = aligning, m.Life, to, 0, g.origin
-			p.knowsMore, p.maySucceed = m.Offset&knowsMore != 0, m.Offset&maySucceed != 0
+			p.knowsMore = m.Offset&knowsMore != 0
 			p.align = Message{
 				Kind: MsgAlign, Round: p.round, Life: p.life, Offset: to, Committed: g.committed,
 				History: g.durable.History, Origin: reset,
@@ -181,7 +182,7 @@ func (g *Group) endsBatch(from, to int64) bool {
 
 // advance commits what all members have.
 func (g *Group) advance(now Instant) {
-	if g.failed && g.stage != active {
+	if g.failed && g.stage != active || g.hasSuccessor() {
 		return
 	}
 	to := g.persisted
@@ -257,7 +258,7 @@ func (g *Group) Sync(to int64) { g.syncTo = max(g.syncTo, to) }
 
 // Accepts returns why a proposal would be refused: ErrNotPrimary, ErrCopies.
 func (g *Group) Accepts(puts bool) error {
-	if g.role != Primary || g.stage != active || g.failed || g.frost != unfrozen {
+	if g.role != Primary || g.stage != active || g.failed || g.frozen {
 		return ErrNotPrimary
 	}
 	if puts && len(g.durable.Config.Members) < g.durable.Config.Copies && !g.bugs.putBelowCopies {

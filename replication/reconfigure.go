@@ -23,7 +23,7 @@ func (g *Group) Learn(s Server, now Instant) ([]Effect, error) {
 	if g.role != Primary || g.stage == returning || g.failed {
 		return nil, ErrNotPrimary
 	}
-	if g.frost != unfrozen && g.durable.Config.Copies == 1 { // after a restart it would serve reads without asking for an epoch
+	if g.frozen && g.durable.Config.Copies == 1 { // after a restart it would serve reads without asking for an epoch
 		return nil, errFrozen
 	}
 	if !g.durable.Config.Has(s) && !slices.Contains(g.learners, s) {
@@ -105,12 +105,12 @@ func (g *Group) watch(now Instant) {
 		g.joined, g.mayAsk = false, now+g.times.Lease
 	}
 	switch {
+	case g.role == Primary && g.hasSuccessor(): // also after a failure: it could not take the lead back after a restart
+		g.yield(now)
 	case g.failed:
 		g.resign(now)
 	case g.stage == returning:
 		g.resume(now)
-	case g.frost != unfrozen:
-		g.yield(now)
 	default:
 		if left := g.lost(now); len(left) > 0 {
 			g.leaveOut(left, now)

@@ -28,7 +28,7 @@ func (g *Group) Restart(kept Durable, origin Origin, length, whole int64, now In
 	g.durable, g.origin, g.length, g.whole, g.persisted = kept, origin, length, whole, length
 	g.committed = 0 // it may not have come to those who read
 	g.cuts++
-	g.since, g.failed, g.stage, g.frost = now, false, preparing, unfrozen
+	g.since, g.failed, g.stage, g.frozen = now, false, preparing, false
 	g.asking, g.progress, g.proposed, g.syncTo = nil, nil, g.proposed[:0], 0
 	g.learners, g.wishes = nil, wishes{}
 	g.out = g.out[:0]

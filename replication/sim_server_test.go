@@ -36,6 +36,8 @@ type simCopy struct {
 	gaveUp bool // a server that was left out has given up a log with what it had acknowledged, and has not got it back
 	lost   bool // a crash has taken what was reported as durable, as it may without sync, and it is not back
 
+	readOnly bool // see freeze
+
 	// In memory.
 	group      *Group
 	applied    int // offset up to which records are in kv
@@ -83,6 +85,10 @@ func (x *simServer) start(fresh bool) {
 		c.applied, c.kv, c.queue, c.tail = int(c.origin.Begin()), [simKeys]uint32{}, nil, nil
 		c.syncing, c.pumping, c.resting = false, false, false
 		c.group = NewGroup(c.volume.id, x.id, x.leases, c.kept, c.origin, int64(c.length()), fresh, x.clock())
+		if c.readOnly {
+			c.group.Freeze()
+			c.readOnly = c.group.frozen
+		}
 		s.logf("%s v%d: %s", x.id, c.volume.id, c.describe())
 		if fresh {
 			c.do(c.group.Tick(x.clock()))
@@ -129,7 +135,7 @@ func (x *simServer) tick() {
 		}
 		c.recover()
 		c.do(c.group.Tick(x.clock()))
-		c.resting = s.plan.rest && c.group.Quiet()
+		c.resting = s.plan.rest && !(c.readOnly && c.group.failed) && c.group.Quiet()
 		if wait := c.group.Due() - x.clock(); x.up && wait > 0 && wait < simLease/6 {
 			s.on(x, time.Duration(float64(wait)/x.rate)+1, func() { c.do(c.group.Tick(x.clock())) })
 		}
@@ -201,6 +207,7 @@ func (c *simCopy) recover() {
 	if !done {
 		return
 	}
+	c.readOnly = false
 	s.stats.recoveries++
 	s.logf("%s v%d: goes on, %s", x.id, c.volume.id, c.describe())
 	c.do(effects)
@@ -213,6 +220,9 @@ func (c *simCopy) carryOut(e *Effect) bool {
 	if e.Kind == EffectWrite || e.Kind == EffectCut || e.Kind == EffectSave || e.Kind == EffectReset {
 		if c.group.failed {
 			return true // it holds nothing any more that anybody counts on
+		}
+		if c.readOnly {
+			s.fail("%s v%d: writes to a read-only disk", x.id, c.volume.id)
 		}
 		if s.chance(x.broken) {
 			s.logf("%s v%d: disk error", x.id, c.volume.id)

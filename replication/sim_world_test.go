@@ -284,6 +284,9 @@ func (s *sim) build() {
 	if s.bugs.epochsRestart { // only servers that were given up and come back show it
 		p.weights[faultForget] = 20
 	}
+	if s.freezes { // a handover takes several leases
+		p.faults *= 3
+	}
 	if p.weights[faultPause] > 0 {
 		p.nap = 0.02
 	}

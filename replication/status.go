@@ -20,6 +20,7 @@ type Status struct {
 	InSync    bool // the log has all that is committed
 	Returning bool // the primary has restarted and waits for a new epoch
 	Failed    bool
+	Frozen    bool // it leads from a disk that can only be read: see Group.Freeze
 	Length    int64
 	Persisted int64
 	Committed int64
@@ -42,7 +43,7 @@ type LearnerStatus struct {
 func (g *Group) inSync() bool {
 	switch g.role {
 	case Primary:
-		return g.stage == active && !g.failed && g.frost != yielded
+		return !g.failed && (g.stage == active || g.stage == preparing && g.hasSuccessor())
 	case Follower:
 		// What is committed ends with a record: where it does not here, what came from another copy is damaged.
 		return g.aligned && g.begun && min(g.committed, g.persisted) >= g.serveFrom && g.whole >= g.committed && !g.failed
@@ -89,7 +90,7 @@ func (g *Group) Status() Status {
 	s := Status{
 		Config: g.durable.Config, Role: g.role, Active: g.stage == active, InSync: g.inSync(), Returning: g.stage == returning,
 		Failed: g.failed, Length: g.length, Persisted: g.persisted, Committed: g.committed, Cuts: g.cuts, Origin: g.origin,
-		WholeIn: g.wholeIn(), Inherits: inherits(g),
+		WholeIn: g.wholeIn(), Inherits: inherits(g), Frozen: g.frozen && !g.failed,
 	}
 	for _, l := range g.learners {
 		status := LearnerStatus{Server: l}

@@ -64,8 +64,10 @@ func Judge(copies []Copy, missing Missing) (Verdict, Copy) {
 		}
 	}
 	one := newest.Epoch > 0 && held > 0 && !slices.ContainsFunc(copies, differs)
-	// The only member may have passed the volume to a successor while its disk was read-only, and could not note that.
-	mayHaveYielded := newest.Replicated && len(newest.Members) == 1
+	// An only member may have passed the volume to a successor while its disk was read-only, and could not note those epochs.
+	mayHaveYielded := slices.ContainsFunc(copies, func(c Copy) bool {
+		return c.Replicated && len(c.Members) == 1 && c.Members[0] == newest.Primary && (c.Server == newest.Primary || c.Epoch == newest.Epoch)
+	})
 	switch {
 	case one && held == len(newest.Members) && !mayHaveYielded:
 		return Resume, newest

@@ -5,7 +5,7 @@ import "testing"
 func TestJudge(t *testing.T) {
 	t.Parallel()
 	copyOf := func(server string, epoch uint64, members ...string) Copy {
-		c := Copy{Server: server, Epoch: epoch, Members: members}
+		c := Copy{Server: server, Epoch: epoch, Members: members, Replicated: server == "frozen"}
 		if len(members) > 0 {
 			c.Primary = members[0]
 		}
@@ -21,6 +21,8 @@ func TestJudge(t *testing.T) {
 		"all members are here":                    {[]Copy{copyOf("a", 3, "a", "b"), copyOf("b", 3, "a", "b")}, awaited, Resume, 3},
 		"one has not heard of the epoch":          {[]Copy{copyOf("a", 2, "a", "c"), copyOf("b", 3, "b", "a")}, awaited, Resume, 3},
 		"the last one":                            {[]Copy{copyOf("a", 1, "a", "b"), copyOf("b", 3, "b")}, awaited, Resume, 3},
+		"the last replica may have a successor":   {[]Copy{copyOf("frozen", 3, "frozen")}, awaited, Wait, 3},
+		"or may have replaced its successor":      {[]Copy{copyOf("frozen", 3, "frozen"), copyOf("b", 4, "frozen", "b")}, awaited, Wait, 4},
 		"a member is missing":                     {[]Copy{copyOf("a", 3, "a", "b")}, awaited, Wait, 3},
 		"a member has no copy, all have reported": {[]Copy{copyOf("a", 3, "a", "b")}, nobody, Resume, 3},
 		"a member was given up":                   {[]Copy{copyOf("a", 3, "a", "b")}, givenUp, Begin, 3},

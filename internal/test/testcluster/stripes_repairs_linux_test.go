@@ -175,6 +175,11 @@ func (s *fourDisks) putShared() (pair []*loopdisk.Disk, wantAll func()) {
 }
 
 func TestLastCopiesAreFetchedFromAReadOnlyDisk(t *testing.T) {
+	t.Run("running", func(t *testing.T) { fetchLastCopies(t, false) })
+	t.Run("restarted", func(t *testing.T) { fetchLastCopies(t, true) })
+}
+
+func fetchLastCopies(t *testing.T, restart bool) {
 	s := startFourDisks(t, "2G", loopdisk.New, "-master.repairDelay=10m") // no repair comes before the second fault
 	if s == nil {
 		return
@@ -193,6 +198,10 @@ func TestLastCopiesAreFetchedFromAReadOnlyDisk(t *testing.T) {
 	wantAll()
 	readOnly.Abort()
 	s.awaitStatus("Keep this disk", true)
+	if restart {
+		s.m.Term()
+		s.m.Restart()
+	}
 	wantAll()
 	s.replace(dead)
 	s.awaitStatus("weed disk replace "+readOnly.Dir, true)
