@@ -88,10 +88,20 @@ func (d *Download) readLocal(p []byte) (int, error) {
 	return n, nil
 }
 
+// relayer is a body from Local.OpenBlob that sends its file by itself.
+type relayer interface {
+	// RelayTo sends the next n bytes, or fails.
+	RelayTo(to *net.TCPConn, n int64) (int64, error)
+}
+
 // relayLocal is Relay for such a blob. The system copies from a file by itself (sendfile).
-func (d *Download) relayLocal(to *net.TCPConn, n int64) (int64, error) {
+func (d *Download) relayLocal(to *net.TCPConn, n int64) (sent int64, err error) {
 	n = min(n, d.left)
-	sent, err := zerocopy.Send(to, &io.LimitedReader{R: d.local, N: n})
+	if body, ok := d.local.(relayer); ok {
+		sent, err = body.RelayTo(to, n)
+	} else {
+		sent, err = zerocopy.Send(to, &io.LimitedReader{R: d.local, N: n})
+	}
 	d.left -= sent
 	switch {
 	case err == nil && d.left == 0:

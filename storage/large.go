@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
+	"sync/atomic"
 	"time"
 	"weak"
 
@@ -21,6 +22,9 @@ type Blob struct {
 	record.Layout
 	v       *Volume
 	content *content // that the offsets belong to
+	offset  int64    // of the record
+	proof   proof
+	patched atomic.Bool // a repair has changed the data since the proof
 }
 
 // DataSize returns the length in bytes of the data as stored.
@@ -152,16 +156,17 @@ func (v *Volume) stat(key blob.Key, cookie blob.Cookie) (b *Blob, place uint32, 
 	if v.expired(&l.Needle) {
 		return nil, 0, ErrNotFound
 	}
-	return &Blob{Layout: l, v: v, content: c}, uint32(offset / record.Alignment), nil
+	return &Blob{Layout: l, v: v, content: c, offset: offset}, uint32(offset / record.Alignment), nil
 }
 
 // verify checks the data's checksum unless that was done lately, and leaves the plain form in b.
 func (v *Volume) verify(b *Blob, place uint32) error {
 	now := v.cfg.Now()
-	b.content.verified.neededUntilNs.Store(now.Add(verifiedFor).UnixNano())
-	era := v.noticeWrites(b.content)
+	era := v.beginCheck(b.content, now)
 	if crc, ok := b.content.verified.lookup(place, now); ok && record.ChecksumMatches(b.Checksum, crc) {
 		b.Checksum = crc
+		// The download gets its own minute. Otherwise all downloads that run when the entry expires would read the blob again.
+		b.prove(proof{now, era, b.whole()})
 		return nil
 	}
 	scratch := record.Scratch.Get().(*[]byte)
@@ -171,9 +176,10 @@ func (v *Volume) verify(b *Blob, place uint32) error {
 		return v.closedError(err)
 	}
 	if !record.ChecksumMatches(b.Checksum, crc) {
-		return &CorruptError{Path: b.content.dat.Name(), Offset: int64(place) * record.Alignment, Reason: record.ErrChecksum.Error()}
+		return &CorruptError{Path: b.content.dat.Name(), Offset: b.offset, Reason: record.ErrChecksum.Error()}
 	}
 	b.Checksum = crc
+	b.prove(proof{now, era, b.whole()})
 	b.content.verified.add(place, era, verifiedEntry{crc, now})
 	return nil
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"hash/crc32"
 	"weak"
 
@@ -39,18 +40,16 @@ func (v *Volume) OpenPart(key blob.Key, cookie blob.Cookie, choose func(*Blob) (
 	if offset, _, live = b.content.find(key); !ok || !live || uint32(offset/record.Alignment) != place {
 		return v.Open(key, cookie)
 	}
-	scratch := record.Scratch.Get().(*[]byte)
-	defer record.Scratch.Put(scratch)
-	vfs.Load(b.content.dat, b.DataOffset+part.Offset, part.Length)
-	sum, err := record.ChecksumRange(b.content.dat, b.DataOffset+part.Offset, part.Length, *scratch)
-	if err == nil && !part.has(sum) {
+	now := v.cfg.Now()
+	era := v.beginCheck(b.content, now)
+	if err = b.checkPart(b.content.dat, part); errors.Is(err, ErrCorrupt) {
 		// Open would not do here: it may rely on a verification from before this damage.
-		if sum, err = record.ChecksumRange(b.content.dat, b.DataOffset, b.DataLength, *scratch); err == nil && sum != b.Checksum {
-			err = &CorruptError{Path: b.content.dat.Name(), Offset: offset, Reason: record.ErrChecksum.Error()}
-		}
+		part = b.whole()
+		err = b.checkPart(b.content.dat, part)
 	}
 	if err != nil {
-		return nil, v.closedError(err)
+		return nil, err
 	}
+	b.prove(proof{now, era, part})
 	return b, nil
 }

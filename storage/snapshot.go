@@ -44,6 +44,7 @@ func (l *Log) Patch(of *Snapshot, b []byte, at int64) error {
 	if err := of.Stale(); err != nil {
 		return err
 	}
+	l.v.readers.notePatch(of.Origin.Revision, at, at+int64(len(b)))
 	err := vfs.WritePages(of.Dat, b, at)
 	l.dirty.Store(true)
 	return err

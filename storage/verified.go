@@ -47,6 +47,19 @@ func (v *Volume) noticeWrites(c *content) (era uint64) {
 	return s.era
 }
 
+// beginCheck is noticeWrites for a check that our appends are not to void.
+func (v *Volume) beginCheck(c *content, now time.Time) (era uint64) {
+	c.verified.neededUntilNs.Store(now.Add(verifiedFor).UnixNano())
+	return v.noticeWrites(c)
+}
+
+// void forgets all verifications.
+func (s *verifiedSet) void() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.entries, s.era = nil, s.era+1
+}
+
 // keepVerified runs an append so that it voids no verification.
 func (v *Volume) keepVerified(write func() error) error {
 	c := v.content.Load()

@@ -15,6 +15,7 @@ import (
 	"weed/filer/codec"
 	"weed/internal/cluster/live"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 )
 
 const (
@@ -64,6 +65,7 @@ type piece struct {
 	appetite      int64 // how much of it is worth computing at once; 0 is firstAppetite
 	interruptions int   // responses that have broken off since the last bytes
 	stalled       bool  // the last of them has timed out
+	withdrawn     bool  // see wire.RecheckBytes
 }
 
 // byteRange returns the Range header for a piece, "" for a whole blob.
@@ -205,6 +207,9 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			r.advance()
 			continue
 		}
+		if p.withdrawn {
+			return 0, fmt.Errorf("chunk %s: %w", p.chunk.FID, errWithdrawn)
+		}
 		var n int64
 		var err error
 		if r.now == nil {
@@ -217,6 +222,8 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 			p.offset += n
 			p.length -= n
 			r.moved += n
+			_, isResponse := r.now.(*client.Download)
+			p.withdrawn = isResponse && p.length == wire.RecheckBytes && errors.Is(err, client.ErrUnavailable)
 			if n > 0 {
 				p.interruptions = 0
 			} else if err != nil {
@@ -242,6 +249,8 @@ func (r *Reader) move(take func(d source, most int64) (int64, error)) (int64, er
 		}
 	}
 }
+
+var errWithdrawn = errors.New("its copy was damaged while it was being sent: read it again")
 
 // isLasting reports whether another attempt would fail alike. The client has already waited for lost shards.
 func isLasting(err error) bool {

@@ -135,7 +135,7 @@ func openLocalChunk(v *replica.Volume, c *manifestChunk, start, length int64) (i
 	if data.size != c.Size {
 		return nil, fmt.Errorf("it has %d bytes", data.size)
 	}
-	return data.limited(start, length)
+	return data.reader(start, length)
 }
 
 // openRemoteChunk downloads from a server that holds the chunk.

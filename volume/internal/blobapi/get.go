@@ -110,6 +110,14 @@ func (s *Handler) lookUp(r *reader, copied *replica.Member, v *replica.Volume, p
 	if !done {
 		c, err = r.find(v, p)
 	}
+	if key, cookie := p.Key, p.Cookie; c.blob != nil {
+		c.onFailure = func(err error) {
+			s.node.Log.Error("a download was interrupted, because its blob is no longer intact", "volume", v.ID(), "error", err)
+			if _, err := v.Open(key, cookie); core.IsDamage(err) { // else it was repaired or replaced meanwhile
+				s.healer.NoteFailedRead(v, key, false)
+			}
+		}
+	}
 	return c, v.Resets() == resets, err // else the log was reset meanwhile, and may lack anything
 }
 

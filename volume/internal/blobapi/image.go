@@ -93,7 +93,7 @@ func (c *content) plain() (io.ReadCloser, error) {
 	if d.open == nil && d.blob == nil {
 		return io.NopCloser(bytes.NewReader(d.needle.Data)), nil
 	}
-	return d.limited(0, d.size)
+	return d.reader(0, d.size)
 }
 
 // heldData is reserved memory that a response holds until it has been sent.

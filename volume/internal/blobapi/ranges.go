@@ -39,7 +39,7 @@ func (c *content) rangesBody(m *httprange.Multipart) io.ReadCloser {
 		f.Reader = m.Body(f.open)
 		return f
 	}
-	return m.Body(c.limited)
+	return m.Body(c.reader)
 }
 
 // ascending reports whether each range begins after the previous range.

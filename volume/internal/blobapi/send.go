@@ -1,7 +1,6 @@
 package blobapi
 
 import (
-	"bufio"
 	"bytes"
 	"io"
 
@@ -27,6 +26,8 @@ type content struct {
 	held    *heldData // the reservation for needle.Data, if there is one
 	// several says that the needle holds a gzip stream of more than one member.
 	several bool
+	// onFailure hears that blob has turned bad during its download. It may be nil.
+	onFailure func(error)
 }
 
 // Header names in the spelling that fasthttp looks for, so that it need not normalise them.
@@ -286,35 +287,12 @@ func (c *content) write(ctx *fasthttp.RequestCtx, start, length int64) error {
 	return nil
 }
 
-// reader returns a stream that begins at start. For a needle on disk that is a separate *os.File if the file system has descriptors, and
-// fasthttp hands that file to sendfile. The file continues past length, so the caller must stop reading by itself.
+// reader returns a stream of length bytes from start on.
 func (c *content) reader(start, length int64) (io.ReadCloser, error) {
 	if c.open != nil {
 		return c.open(start, length)
 	}
-	f, ok, err := c.blob.File(start)
-	if err != nil {
-		return nil, err
-	}
-	if ok {
-		return f, nil
-	}
-	// A coded copy has no descriptor, and each of its reads may be a request to another server. The wrapper hides WriteTo, which
-	// would bypass the buffer.
-	buffered := bufio.NewReaderSize(io.NewSectionReader(c.blob, start, length), int(min(length, 2*CopyLimitBytes)))
-	return io.NopCloser(struct{ io.Reader }{buffered}), nil
-}
-
-// limited is reader for callers that do not stop by themselves.
-func (c *content) limited(start, length int64) (io.ReadCloser, error) {
-	body, err := c.reader(start, length)
-	if err != nil {
-		return nil, err
-	}
-	return struct {
-		io.Reader
-		io.Closer
-	}{io.LimitReader(body, length), body}, nil
+	return c.openBlob(start, length)
 }
 
 // detach returns a content whose bytes outlive the request's scratch memory.
