@@ -22,7 +22,7 @@ const (
 
 // WasOpen reports whether the volume's size allowed new keys some time ago. A put that began then may set Change.Begun.
 func (v *Volume) WasOpen(ago time.Duration) bool {
-	if v.readOnly.load()&CauseFull == 0 {
+	if !v.readOnly.isLogFull() {
 		return true
 	}
 	if !v.readOnly.overflows(v.SizeBytes()) {

@@ -94,3 +94,31 @@ func TestNeedsHeadroom(t *testing.T) {
 		}
 	}
 }
+
+func TestFullVolumeGetsNoGraceFromANewLog(t *testing.T) {
+	s, v := createTestVolume(t, vfs.NewMem(), Config{Now: newFakeClock().Now})
+	defer closeStore(t, s)
+	commitBlobs(t, v, 1, 2)
+	mustDelete(t, v, 2)
+	must(t, s.SetSizeLimit(16))
+	_, err := v.Compact(CompactOptions{})
+	must(t, err)
+	if err := v.Put(&Needle{Key: 3, Cookie: testCookie}); !errors.Is(err, ErrFull) {
+		t.Errorf("a new key just after a vacuum: %v", err)
+	}
+}
+
+func TestCodedVolumeIsFullByItsWholeLog(t *testing.T) {
+	s, v := createTestVolume(t, vfs.NewMem(), Config{})
+	defer closeStore(t, s)
+	mustPut(t, v, 1, payload(1, 4000))
+	v.readOnly.shardedBytes.Store(v.SizeBytes())
+	must(t, s.SetSizeLimit(8000))
+	mustPut(t, v, 2, nil) // it was encoded before it filled, and the masters may have given out this key
+	must(t, s.SetSizeLimit(4000))
+	if err := v.Put(&Needle{Key: 3, Cookie: testCookie}); !errors.Is(err, ErrFull) {
+		t.Errorf("a new key: %v", err)
+	}
+	mustPut(t, v, 1, payload(2, 10))
+	mustDelete(t, v, 2)
+}

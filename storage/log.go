@@ -97,7 +97,7 @@ func (l *Log) Publish(to int64) {
 	}
 	// A volume expires as a whole by this time. So it never falls, and is never before the time of a record, whichever clock has stamped that.
 	v.stats.modifiedAtUnix.Store(max(v.stats.modifiedAtUnix.Load(), v.cfg.Now().Unix(), int64(l.lastNs/1e9)))
-	full := v.readOnly.load()&CauseFull != 0
+	full := v.readOnly.isLogFull()
 	v.setLength(entries[n-1].end)
 	if !full { // else it is not this that has filled it
 		v.readOnly.noteFilled(v.cfg.Now)

@@ -88,7 +88,7 @@ func (l *Log) install(s *Successor, published int64) error {
 	v.hollowBelow.Store(0)
 	v.readOnly.shardedBytes.Store(shardedEnd(s.content.dat))
 	v.setLength(published)
-	v.readOnly.noteFilled(v.cfg.Now)
+	v.readOnly.noteShrunk()
 	l.syncMu.Lock()
 	l.dirty.Store(false)
 	l.syncMu.Unlock()

@@ -63,7 +63,7 @@ func (l *Log) rewind(to int64) error {
 	l.idx.Trim()
 	v.content.Store(newContent(v.dat(), loader, v.Origin()))
 	v.setLength(left.DatBytes)
-	v.readOnly.noteFilled(v.cfg.Now)
+	v.readOnly.noteShrunk()
 	return nil
 }
 

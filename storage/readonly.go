@@ -60,7 +60,7 @@ type causes struct {
 	sizeBytes  *atomic.Int64 // of the log
 	limitBytes *atomic.Int64 // 0 for none
 	disk       *allowance
-	// shardedBytes of the log are not here, and don't make it full.
+	// shardedBytes of the log are not here, and don't count for CauseFull.
 	shardedBytes atomic.Int64
 	// filledAtNs is when a put brought the log to the limit, in unix nanoseconds; 0 if none did in this process,
 	// or the limit is not reached.
@@ -88,8 +88,7 @@ func (c *causes) load() ReadOnlyCause {
 	if c.limitBytes == nil {
 		return set
 	}
-	size := c.sizeBytes.Load() - c.shardedBytes.Load()
-	if limit, ofDisk := c.limitBytes.Load(), c.disk.fullBytes.Load(); limit > 0 && size >= limit || ofDisk > 0 && size >= ofDisk {
+	if c.reachesLimit(c.sizeBytes.Load() - c.shardedBytes.Load()) {
 		set |= CauseFull
 	}
 	if c.disk.spareBytes.Load() < 0 {
@@ -98,12 +97,24 @@ func (c *causes) load() ReadOnlyCause {
 	return set
 }
 
+func (c *causes) reachesLimit(size int64) bool {
+	limit, ofDisk := c.limitBytes.Load(), c.disk.fullBytes.Load()
+	return limit > 0 && size >= limit || ofDisk > 0 && size >= ofDisk
+}
+
+// isLogFull is CauseFull by the whole log. A vacuum also copies the part that is in shards.
+func (c *causes) isLogFull() bool { return c.limitBytes != nil && c.reachesLimit(c.sizeBytes.Load()) }
+
 // noteFilled takes the time at which a put makes the volume full.
 func (c *causes) noteFilled(now func() time.Time) {
-	full := c.load()&CauseFull != 0
-	if at := c.filledAtNs.Load(); full && at == 0 {
+	if c.noteShrunk(); c.isLogFull() {
 		c.filledAtNs.CompareAndSwap(0, now().UnixNano())
-	} else if !full && at != 0 {
+	}
+}
+
+// noteShrunk forgets that time if the volume is no longer full. A volume that stays full gets no second grace.
+func (c *causes) noteShrunk() {
+	if c.filledAtNs.Load() != 0 && !c.isLogFull() {
 		c.filledAtNs.Store(0)
 	}
 }
