@@ -81,7 +81,7 @@ func (s *Handler) fail(ctx *fasthttp.RequestCtx, err error) {
 	if !httpx.Trusted(ctx) && !s.node.Guard.NoteRefusal(ctx, kind, err) && httpx.IsFault(row.Status, err, httperr.Blameless) {
 		s.node.Guard.NoteFailure(ctx, kind, row.Cause())
 	}
-	httperr.Table.Fail(ctx, s.node.Log, err)
+	httpx.ErrorTable{httperr.ForClient(err)}.Fail(ctx, s.node.Log, err)
 }
 
 // IsBlob reports whether a path names a blob: it begins with a digit.

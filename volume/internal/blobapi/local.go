@@ -62,7 +62,7 @@ func (s *Handler) PutAsPrimary(fid blob.FileID, b *client.Blob) (res client.Uplo
 
 // explain converts the failure of a put into the error that a client would get over HTTP.
 func (s *Handler) explain(fid blob.FileID, err error) error {
-	row := httperr.Table.Explain(err)
+	row := httperr.ForClient(err)
 	if row.Logged {
 		s.node.Log.Error("request failed", "method", "PUT", "path", "/"+fid.String(), "error", err)
 	}

@@ -2,6 +2,7 @@ package httperr
 
 import (
 	"errors"
+	"strings"
 
 	"github.com/valyala/fasthttp"
 
@@ -142,4 +143,17 @@ var Table = httpx.ErrorTable{
 	{Kind: storage.ErrNoSlot, Status: fasthttp.StatusInsufficientStorage, Text: "no free volume slot: start the server with a higher -max"},
 	{Kind: client.ErrNotFound, Status: fasthttp.StatusNotFound, Text: "not found"},
 	{Kind: client.ErrUnavailable, Status: fasthttp.StatusServiceUnavailable, Text: "another server that this request needs does not respond: try again", RetryAfterSeconds: 1},
+}
+
+// ForClient is Table.Explain for the clients of blobs. Any layer may add the path of a file to a failure of the server. Such a text is only
+// for operators, so the client gets the text of its kind.
+func ForClient(err error) httpx.ErrorRow {
+	row := *Table.Find(err)
+	if row.Text != "" {
+		return row
+	}
+	if row.Text = err.Error(); row.Status >= fasthttp.StatusInternalServerError && strings.Contains(row.Text, "/") {
+		row.Text, row.Logged = row.Kind.Error(), true
+	}
+	return row
 }
