@@ -69,11 +69,8 @@ func TestRebuild(t *testing.T) {
 		"0Fd 1d 2 3":    "13 skipped lacking",
 
 		strings.Repeat("1 2 3 ", 22): "fails",
-	})
-}
 
-func TestRebuildFromAReadOnlyDisk(t *testing.T) {
-	wantOutcomes(t, rebuild, map[string]string{
+		// Some sources are on read-only disks.
 		"1OR 2 3":        "123",
 		"1OR 2OR 3":      "123",
 		"1OR 2OR 3OR":    "fails",
