@@ -1,11 +1,15 @@
 package volume
 
 import (
+	"bufio"
+	"bytes"
 	"io"
 	"net"
 	"net/http"
 	"path/filepath"
 	"testing"
+
+	"github.com/valyala/fasthttp"
 
 	"weed/client"
 	"weed/internal/wire"
@@ -28,6 +32,9 @@ func TestDownloadBreaksOffIfItsBytesChange(t *testing.T) {
 	response, err := http.Get("http://" + n.addr + fid)
 	must(err)
 	defer response.Body.Close()
+	var ctx fasthttp.RequestCtx
+	ctx.Request.SetRequestURI(fid)
+	n.handle(&ctx)
 	local, _ := n.both()
 	var inProcess [2]*client.Download
 	for i := range inProcess {
@@ -51,6 +58,12 @@ func TestDownloadBreaksOffIfItsBytesChange(t *testing.T) {
 		"HTTP":    func() (int64, error) { return io.Copy(io.Discard, response.Body) },
 		"read":    func() (int64, error) { return io.Copy(io.Discard, inProcess[0]) },
 		"relayed": func() (int64, error) { return inProcess[1].Relay(to.(*net.TCPConn), size) },
+		"buffered, as for TLS": func() (int64, error) {
+			var sent bytes.Buffer
+			err := ctx.Response.Write(bufio.NewWriter(struct{ io.Writer }{&sent}))
+			_, body, _ := bytes.Cut(sent.Bytes(), []byte("\r\n\r\n"))
+			return int64(len(body)), err
+		},
 	} {
 		if got, err := finish(); err == nil || size-got != wire.RecheckBytes {
 			t.Errorf("%s: the download lacks %d bytes, and ends with %v", way, size-got, err)
