@@ -43,8 +43,8 @@ func (s *sim) freeze(c *simCopy) {
 }
 
 func TestSimWithReadOnlyDisks(t *testing.T) {
-	// The frozen copy fails, and a power cut takes the end of the successor's log.
-	for _, seed := range []uint64{1050024, 1051393} {
+	// The frozen copy fails, and a power cut takes the end of the successor's log. In the last history, a renewal is interrupted.
+	for _, seed := range []uint64{1050024, 1051393, 1063258} {
 		if failure, _ := simRun(seed, bugs{}, nil); failure != "" {
 			t.Errorf("seed %d: %s", seed, failure)
 		}

@@ -274,7 +274,9 @@ func (c *simCopy) cut(to int) {
 		s.fail("%s v%d: cut to %d of a log of %d, %+v", c.server.id, c.volume.id, to, c.length(), c.origin)
 	}
 	if to < c.applied {
-		if !c.volume.excuse(s, s.byID(c.group.durable.Config.Primary).copies[c.volume.index]) {
+		// A disk error may have ended a renewal after the history was dropped. This truncation then finishes it.
+		renews := c.gaveUp && c.group.role == Outside && len(c.kept.History) == 0
+		if !renews && !c.volume.excuse(s, s.byID(c.group.durable.Config.Primary).copies[c.volume.index]) {
 			s.fail("I1: %s v%d: cut to %d below the commit point %d", c.server.id, c.volume.id, to, c.applied)
 		}
 		c.applied, c.kv = int(c.origin.Begin()), [simKeys]uint32{} // the driver reads the volume again
