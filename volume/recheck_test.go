@@ -73,3 +73,19 @@ func TestDownloadBreaksOffIfItsBytesChange(t *testing.T) {
 		t.Error("the damage is not reported")
 	}
 }
+
+// A server may die between any two writes. That must not look like damage, or gateways would not go on with another copy.
+func TestSoundDownloadNeverPausesAtTheMarkOfDamage(t *testing.T) {
+	const size = 2 * wire.RecheckBytes
+	n := start(t, nil)
+	n.put(fid, noise(size, 1))
+	local, _ := n.both()
+	d, err := local.Download(t.Context(), fid[1:], client.DownloadOptions{BytesOnly: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer d.Close()
+	if got, err := d.Read(make([]byte, size)); err != nil || size-got != wire.RecheckBytes+1 {
+		t.Errorf("the check comes %d bytes before the end: %v", size-got, err)
+	}
+}

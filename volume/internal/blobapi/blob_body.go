@@ -2,6 +2,7 @@ package blobapi
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -18,6 +19,7 @@ type blobBody struct {
 	file      *os.File         // nil if the blob has no descriptor
 	run       io.LimitedReader // what may be sent without a check
 	held      int64            // the bytes after run
+	failure   error            // of the check
 	onFailure func(error)      // hears of a failed check; it may be nil
 }
 
@@ -26,7 +28,7 @@ func (c *content) openBlob(start, length int64) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &blobBody{blob: c.blob, file: f, held: min(length, wire.RecheckBytes), onFailure: c.onFailure}
+	d := &blobBody{blob: c.blob, file: f, held: min(length, wire.RecheckBytes+1), onFailure: c.onFailure}
 	if d.run = (io.LimitedReader{R: f, N: length - d.held}); !ok {
 		// A coded copy has no descriptor, and each of its reads may be a request to another server.
 		d.run.R = bufio.NewReaderSize(io.NewSectionReader(c.blob, start, length), int(min(length, 2*CopyLimitBytes)))
@@ -41,14 +43,23 @@ func (d *blobBody) next() error {
 		return nil
 	case d.held == 0:
 		return io.EOF
+	case d.failure != nil:
+		return d.failure
 	}
-	err := d.blob.Recheck(d.file)
-	if err == nil {
+	if d.failure = d.blob.Recheck(d.file); d.failure == nil {
 		d.run.N, d.held = d.held, 0
-	} else if d.onFailure != nil {
-		d.onFailure(err)
+		return nil
 	}
-	return err
+	if d.onFailure != nil {
+		d.onFailure(d.failure)
+	}
+	// A server that is killed or loses its disk often stops just here, and its reader should go on with another copy. One more byte
+	// tells the reader that the bytes so far are not to be trusted.
+	if errors.Is(d.failure, storage.ErrCorrupt) && d.held > wire.RecheckBytes {
+		d.run.N, d.held = 1, wire.RecheckBytes
+		return nil
+	}
+	return d.failure
 }
 
 func (d *blobBody) Read(p []byte) (int, error) {
