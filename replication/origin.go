@@ -58,8 +58,9 @@ func (g *Group) meet(m *Message) (to int64, reset *Origin) {
 		return max(to, g.origin.Begin()), nil
 	case to >= max(g.origin.Floor, theirs.Floor):
 		return to, nil
-	case theirs == g.origin && m.Length >= theirs.Floor:
-		// The origin vouches for all below its floor, whatever the histories say. A coded copy could not fetch that part again.
+	case theirs == g.origin && min(g.length, m.Length) >= theirs.Floor && to == LogStart:
+		// Without a common era, the origin vouches for all below its floor. A coded copy could not fetch that part again.
+		// Histories that part below the floor show that the volume has gone on from a half-filled copy.
 		return theirs.Floor, nil
 	case theirs == g.origin && to >= theirs.Begin():
 		return to, nil

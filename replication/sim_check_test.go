@@ -97,7 +97,6 @@ type simVolume struct {
 	primary    map[uint64]string // by the epochs that have begun
 	begunEpoch uint64            // the latest of them
 	suspect    bool              // a server has become primary that had lost something and had not got it back
-	isStump    bool              // all that was left of it was a log that ended below its floor, so its origin vouches for bytes that it never had
 	excused    bool              // a server that lost what it had not synced has become primary without the others
 }
 
@@ -191,7 +190,6 @@ func (v *simVolume) begun(s *sim, c *simCopy) {
 		return
 	}
 	v.begunEpoch = epoch
-	v.isStump = v.isStump || int64(c.length()) < c.origin.Floor
 	v.suspect = v.suspect || c.lost
 	if !v.within(c) && !v.excuse(s, c) {
 		s.fail("I1: %s v%d: begins epoch %d with %d bytes and not the %d bytes that were committed",
@@ -375,7 +373,7 @@ func (s *sim) compare() {
 		p := s.byID(v.config.Primary).copies[v.index]
 		for _, m := range v.config.Members {
 			c := s.byID(m).copies[v.index]
-			if v.excused && (c.origin != p.origin || v.isStump) {
+			if v.excused && c.origin != p.origin {
 				continue
 			}
 			if !bytes.Equal(c.log, p.log) || c.origin != p.origin || c.kv != p.kv && p.origin.Floor == 0 {

@@ -50,8 +50,9 @@ func divergence(own, theirs *wire.OrphanLog) (offset int64, sure bool) {
 		// A history forgets eras without records. If the volume had records before its first era, that era may be another in each log.
 		offset = min(offset, own.History[0].Start)
 	}
-	if own.Origin == theirs.Origin && theirs.Length >= theirs.Origin.Floor {
-		offset = max(offset, theirs.Origin.Floor) // the origin has a checksum of all that is below its floor
+	// The origin has a checksum of all that is below its floor. But a volume that went on from a half-filled copy has other records there.
+	if own.Origin == theirs.Origin && min(own.Length, theirs.Length) >= theirs.Origin.Floor && !sure {
+		offset = max(offset, theirs.Origin.Floor)
 	}
 	return offset, sure
 }
@@ -97,6 +98,9 @@ func (ps *Preparations) compare(v *replica.Volume, order wire.CompareOrphan) (c 
 	ours := theirs.Cluster != "" && theirs.Cluster == ps.node.Cluster()
 	records := &otherCopy{ps, address, wire.PathOrphanRecords + query}
 	c.theirs, c.own = fileOffset(theirs.Origin, offset), fileOffset(own.Origin, max(offset, own.Origin.Floor))
+	if own.Origin == theirs.Origin && offset < min(own.Origin.Floor, theirs.Length) { // the volume's own deletions may be below the floor
+		c.own = 0
+	}
 	c.generation = own.Origin
 	switch {
 	case own.Origin != theirs.Origin:
