@@ -258,9 +258,12 @@ func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (e
 	if err != nil || h.life != life {
 		return errSim
 	}
+	earlier := h.disk[job.ID]
 	h.disk[job.ID] = built
 	for _, s := range w.rows {
-		if _, has := built.fragments[s.key]; !has && s.set.ID == built.Set && (built.twin || w.isInAll(s, job.Sources)) {
+		// The earlier column on this server may be one of the k sources that are left. The keys that it lacks are fetched later.
+		postponed := earlier != nil && s.set.ID == built.Set && !s.isIn(earlier, job.ID) && built.result.Unheard != nil && slices.Contains(built.result.Skipped, s.key)
+		if _, has := built.fragments[s.key]; !has && s.set.ID == built.Set && (built.twin || w.isInAll(s, job.Sources) && !postponed) {
 			w.failf("the rebuilt volume %d lacks the stripe %d, although it is a twin or all its sources have that", job.ID, s.key)
 		}
 	}
