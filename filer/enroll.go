@@ -20,6 +20,7 @@ import (
 	"weed/internal/meta/fence"
 	"weed/internal/meta/format"
 	"weed/internal/meta/kv/raw"
+	"weed/internal/meta/paused"
 	"weed/internal/task/pause"
 	"weed/internal/text/plaintext"
 	"weed/internal/wire"
@@ -221,6 +222,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty && !r.report.Restoring
 	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil { // otherwise the last count stays
 		r.report.LostFiles, r.report.Stripes = lost, stripes
+	}
+	if reason, err := paused.Reason(ctx, r.store); err == nil {
+		r.report.Paused = reason != ""
 	}
 	if r.Sites != nil {
 		r.report.SiteTrouble = oneLine(r.Sites.Trouble())

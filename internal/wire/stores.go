@@ -60,6 +60,8 @@ type StoreReport struct {
 	Stripes *StripeReport `json:"stripes,omitempty"`
 	// BeforeStripes says that the store can have stripes only after store.upgrade.
 	BeforeStripes bool `json:"beforeStripes,omitempty"`
+	// Paused says that events and lifecycle rules are paused. The reason is an administrator's text, which not every reader of the status may see.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // A StripeReport says what a store has done about skipped keys. See ColumnGaps.
@@ -150,6 +152,7 @@ type StoreStatus struct {
 	UsedBy   []string `json:"usedBy"`            // the servers that run with it
 
 	BeforeStripes bool `json:"beforeStripes,omitempty"` // as in StoreReport
+	Paused        bool `json:"paused,omitempty"`        // as in StoreReport
 }
 
 // A StoreWarning is a state that endangers names, and lasts until an operator acts.

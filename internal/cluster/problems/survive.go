@@ -47,6 +47,10 @@ const adviseTwoFrom = 6
 // Notes returns what an operator should know about the losses that the store survives. These are no problems, because they are choices.
 func Notes(o *wire.Overview, stores []wire.StoreStatus, style spelling.Style) (notes []string) {
 	notes = slices.Concat(clockNotes(&o.Clock, style), failureNotes(o), deviceNotes(o))
+	if slices.ContainsFunc(stores, func(s wire.StoreStatus) bool { return s.Paused }) {
+		notes = append(notes, "Events and lifecycle rules are paused, after a restore or by s3.pause. Unless this store is a trial, resume them: "+
+			style.Command("weed shell -c s3.resume"))
+	}
 	machines := map[string]bool{}
 	for i := range o.Servers {
 		machines[o.Servers[i].Machine] = true

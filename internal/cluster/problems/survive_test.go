@@ -49,6 +49,7 @@ func TestNotesOnLosses(t *testing.T) {
 		{1, 6, 1, nil, nil, "weed disk survive 2"},
 		{1, 6, 2, []string{"", "logs"}, nil, "survives less: (default), logs."},
 		{1, 6, 2, nil, database, "in a database"},
+		{1, 6, 2, nil, []wire.StoreStatus{{Paused: true}}, "rules are paused"},
 	} {
 		o := onDisks(c.machines, c.disks)
 		o.Survive.Losses, o.Weaker = c.losses, c.weaker

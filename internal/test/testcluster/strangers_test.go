@@ -265,6 +265,7 @@ func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 	old.Term()
 	c, m := p.restore()
 	c.wantObjects(m.s3, "/photos")
+	diskMachines{c}.awaitShell(m, "status", "rules are paused")
 	m.Term()
 
 	m.Restart("-filer.dir=" + filepath.Join(old.dir, "filer"))

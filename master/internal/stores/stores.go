@@ -252,7 +252,7 @@ func (c *Controller) list() []wire.StoreStatus {
 			s.ID, s.Location = u.ID, max(s.Location, u.Location) // max: the same text in every call
 		}
 		s.Copies, s.UsedBy = max(s.Copies, u.Copies), append(s.UsedBy, u.Server)
-		s.BeforeStripes = s.BeforeStripes || u.BeforeStripes
+		s.BeforeStripes, s.Paused = s.BeforeStripes || u.BeforeStripes, s.Paused || u.Paused
 		// The servers of a store hear of a failure at different moments, so the worst report counts.
 		if cmp.Or(len(u.Unsound)-len(s.Unsound), cmp.Compare(u.Degraded, s.Degraded)) > 0 {
 			s.Degraded, s.Unsound = u.Degraded, u.Unsound
