@@ -112,7 +112,7 @@ type storeReporter struct {
 	pin       *clusterid.Pin
 	addresses []string // of the masters
 	stranger  string   // the refusal that was logged
-	hasAsked  bool     // a report was sent, with whatever result
+	contact   contact
 
 	expires  bool      // see wire.ClockReport
 	searched time.Time // when expires was found out
@@ -276,7 +276,7 @@ func (r *storeReporter) noteDegraded(text string) {
 
 // send reports, and follows the verdict.
 func (r *storeReporter) send(ctx context.Context) error {
-	r.report.Clock, r.hasAsked = r.reportClock(ctx), true
+	r.report.Clock, r.contact = r.reportClock(ctx), max(r.contact, unconfirmed)
 	verdict, err := r.masters.ReportStore(ctx, &r.report)
 	if errors.Is(err, client.ErrNotReached) && r.appeal(ctx) {
 		verdict, err = r.masters.ReportStore(ctx, &r.report)
@@ -285,6 +285,7 @@ func (r *storeReporter) send(ctx context.Context) error {
 		if !r.follows(ctx, &verdict) {
 			return client.ErrUnavailable
 		}
+		r.contact = confirmed
 		if err := r.defendMetadata(ctx); err != nil { // the server may have been refused until now
 			return err
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,10 +26,12 @@ type sharedDatabase struct {
 	t     *testing.T
 	store store.Store
 	now   time.Time
+
+	mastersAway atomic.Bool
 }
 
 func newSharedDatabase(t *testing.T) *sharedDatabase {
-	d := &sharedDatabase{t, memory.New(store.Options{FIDs: func([]byte) ([]string, error) { return nil, nil }}), time.Now()}
+	d := &sharedDatabase{t: t, store: memory.New(store.Options{FIDs: func([]byte) ([]string, error) { return nil, nil }}), now: time.Now()}
 	t.Cleanup(func() { _ = d.store.Close() })
 	if _, err := d.store.Put(t.Context(), "/a", 0, store.Record{Value: []byte{1}}, store.Effects{}); err != nil {
 		t.Fatal(err)
@@ -54,6 +57,10 @@ func (d *sharedDatabase) owner() (clusterid.Line, store.Version) {
 // server returns a server whose master belongs to the store line.
 func (d *sharedDatabase) server(line, wanted clusterid.Line) *storeReporter {
 	master := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if d.mastersAway.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 		if r.Header.Get(wire.HeaderStore) != line.String() {
 			w.Header().Set(wire.HeaderStore, line.String())
 			w.WriteHeader(http.StatusMisdirectedRequest)
@@ -144,4 +151,34 @@ func TestHandoverOfEmbeddedMetadataDoesNotWait(t *testing.T) {
 		_ = d.run(1, r)
 		d.want(r, to, true)
 	}
+}
+
+// The machines of -peers start together, and their metadata may respond before their masters do.
+func TestHandoverAmongServersThatStartBeforeTheirMasters(t *testing.T) {
+	for name, wanted := range map[string]clusterid.Line{"both have the flag": trialStore, "one has the flag": 0} {
+		t.Run(name, func(t *testing.T) {
+			d := newSharedDatabase(t)
+			first, second := d.server(trialStore, trialStore), d.server(trialStore, wanted)
+			d.mastersAway.Store(true)
+			_ = d.run(1, first, second)
+			d.mastersAway.Store(false)
+			_ = d.run(15, first, second)
+			d.want(first, trialStore, true)
+			if isOpen := second.pin.Refusal() == ""; isOpen != (wanted != 0) {
+				t.Errorf("the second server has the refusal %q", second.pin.Refusal())
+			}
+		})
+	}
+}
+
+func TestHandoverIsRefusedByAServerWithoutMasters(t *testing.T) {
+	d := newSharedDatabase(t)
+	running, trial := d.server(realStore, 0), d.server(trialStore, trialStore)
+	for range 15 {
+		d.mastersAway.Store(true)
+		_ = d.run(1, running)
+		d.mastersAway.Store(false)
+		_ = d.run(1, trial)
+	}
+	d.want(trial, realStore, false)
 }

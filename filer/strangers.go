@@ -13,22 +13,13 @@ import (
 
 // appeal follows a report that no master of the own store has taken. It reports whether the masters accept this server now.
 func (r *storeReporter) appeal(ctx context.Context) bool {
-	a := wire.Appeal{Store: r.pin.Line(), Server: r.Server, Metadata: true, Empty: r.report.Empty, Beside: r.pin.Beside}
-	var to *clusterid.StrangerError
 	ctx, cancel := context.WithTimeout(ctx, watchTime)
 	defer cancel()
-	for i, err := range r.probeMasters(ctx) {
-		if err == nil {
-			return false // a master of the own store runs
-		} else if stranger, ok := errors.AsType[*clusterid.StrangerError](err); ok {
-			to = stranger
-		} else {
-			a.Missed = append(a.Missed, r.addresses[i])
-		}
-	}
+	to, missed := r.findStranger(ctx)
 	if to == nil {
 		return false
 	}
+	a := wire.Appeal{Store: r.pin.Line(), Server: r.Server, Metadata: true, Empty: r.report.Empty, Beside: r.pin.Beside, Missed: missed}
 	var verdict wire.AppealVerdict
 	if to.Theirs == r.pin.Wanted {
 		err := r.takeMetadata(ctx)
@@ -78,13 +69,44 @@ func (r *storeReporter) defendMetadata(ctx context.Context) error {
 		return fmt.Errorf("%w, %s, after a start with -acceptStore. Start this server with the masters of that store. "+
 			"If that was a mistake, stop that store, and start this server once with -acceptStore=%s", errGivenAway, owner, r.pin.Line())
 	}
-	if r.hasAsked { // before that, this may be a server of the new store
-		_ = r.identity.Object(ctx, r.pin.Line(), r.Server) // the next look tries again
+	taker := r.identity.Taker(r.pin.Line())
+	if taker == 0 || r.contact == unasked {
+		return nil
 	}
+	// This may be a server of the new store that has started before its masters. Its next report closes it.
+	if r.contact == unconfirmed {
+		if master, _ := r.findStranger(ctx); master != nil && master.Theirs == taker {
+			return nil
+		}
+	}
+	_ = r.identity.Object(ctx, r.Server) // the next look tries again
 	return nil
 }
 
-// probeMasters asks all masters at once, and leaves half of the time to the appeal.
+// contact is how far a server has got with its masters since its start.
+type contact int
+
+const (
+	unasked     contact = iota
+	unconfirmed         // a report was sent
+	confirmed           // masters of the own store have taken a report
+)
+
+// findStranger returns a master of another store, and the masters that do not respond. It returns nil if a master of the own store runs.
+func (r *storeReporter) findStranger(ctx context.Context) (found *clusterid.StrangerError, missed []string) {
+	for i, err := range r.probeMasters(ctx) {
+		if err == nil {
+			return nil, nil
+		} else if stranger, ok := errors.AsType[*clusterid.StrangerError](err); ok {
+			found = stranger
+		} else {
+			missed = append(missed, r.addresses[i])
+		}
+	}
+	return found, missed
+}
+
+// probeMasters asks all masters at once, and leaves half of the time to the appeal or the objection.
 func (r *storeReporter) probeMasters(ctx context.Context) []error {
 	ctx, cancel := context.WithTimeout(ctx, watchTime/2)
 	defer cancel()

@@ -101,12 +101,18 @@ func (i *Identity) Take(ctx context.Context, to clusterid.Line, alone bool) erro
 	return ErrWaiting
 }
 
-// Object stops a handover that the last Look has found, if it would take the metadata from the store own.
-func (i *Identity) Object(ctx context.Context, own clusterid.Line, server string) error {
+// Taker returns the store that is about to take the metadata from the store own, as of the last Look. Otherwise it returns 0.
+func (i *Identity) Taker(own clusterid.Line) clusterid.Line {
 	h := i.handover
 	if own == 0 || h.From != own || i.status.Line != own || h.Objector != "" {
-		return nil
+		return 0
 	}
+	return h.To
+}
+
+// Object stops the handover to the Taker.
+func (i *Identity) Object(ctx context.Context, server string) error {
+	h := i.handover
 	h.Objector = server
 	_, err := i.writeHandover(ctx, h)
 	if err == nil {
