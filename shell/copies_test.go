@@ -187,3 +187,24 @@ func TestServerListShowsDownServers(t *testing.T) {
 		t.Error(out)
 	}
 }
+
+// A leader of 0.7.0 does not name the masters of a drained machine.
+func TestMachineDrainNamesMastersUnderAnOlderLeader(t *testing.T) {
+	for machine, want := range map[string]string{
+		"alpha": "run:\n  weed shell -c 'cluster.remove a:9333'\n",
+		"a":     "run:\n  weed shell -c 'cluster.remove a:9333'\n",
+		"beta":  "run:\n  weed shell -c 'cluster.remove b:9333'\n",
+		"b":     "run:\n  weed shell -c 'cluster.remove b:9333'\n",
+		"c":     "can be stopped.\n",
+	} {
+		b := newPollBench(t, map[string][]string{
+			"/server/drain":   {`{"left":0}`},
+			"/disk/list":      {`{"disks":[{"server":"a:1","machine":"alpha"},{"server":"b:1","machine":"beta"},{"server":"c:1"}]}`},
+			"/cluster/status": {`{"members":[{"address":"a:9333","machine":"alpha"},{"address":"b:9333"}]}`},
+		})
+		err := b.Run(bg, "disk.drain "+machine)
+		if out := b.out.take(); err != nil || !strings.HasSuffix(out, want) {
+			t.Errorf("%s: printed %q: %v", machine, out, err)
+		}
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 
@@ -72,6 +73,11 @@ func (c *serverDrain) Run(ctx context.Context, e *Env) (err error) {
 	d, err := c.await(ctx, e, order)
 	if err != nil {
 		return err
+	}
+	if c.isMachine && len(d.Masters) == 0 { // a leader of 0.7.0 names none
+		if d.Masters, err = mastersOn(ctx, e, c.server); err != nil {
+			return fmt.Errorf("its blobs have moved, but it is not known whether %s runs a master: repeat the command: %w", c.server, err)
+		}
 	}
 	return c.print(e, d, func(w io.Writer) {
 		if len(d.Masters) == 0 {
@@ -143,6 +149,27 @@ func ownDiskOf(ctx context.Context, e *Env, server string) (string, error) {
 		}
 	}
 	return "", err
+}
+
+// mastersOn returns the masters of the machine with a name or a host. Only a master of -disks names its machine, so the others go by their host.
+func mastersOn(ctx context.Context, e *Env, machine string) (masters []string, err error) {
+	list, err := e.disks(ctx)
+	if err != nil {
+		return nil, err
+	}
+	names := map[string]bool{machine: true}
+	for _, d := range list.Disks {
+		if host, _, _ := net.SplitHostPort(d.Server); d.Machine != "" && (d.Machine == machine || host == machine) {
+			names[d.Machine], names[host] = true, true
+		}
+	}
+	status, err := e.Client.ClusterStatus(ctx)
+	for _, m := range status.Members {
+		if host, _, _ := net.SplitHostPort(m.Address); names[cmp.Or(m.Machine, host)] {
+			masters = append(masters, m.Address)
+		}
+	}
+	return masters, err
 }
 
 // hasSeatLeft decides on a drain whose volumes have left, and whose seat has been in a state for so many polls.
