@@ -66,7 +66,7 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 		return err
 	}
 	r := &storeReporter{Enrollment: e, store: deps.Store, can: capability.Of(deps.Store), alone: cfg.Alone, masters: masters, log: deps.Logger,
-		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps, pin: pin, addresses: cfg.Masters}
+		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps, pin: pin, addresses: cfg.Masters, replication: cfg.Replication}
 	stopClock := func() {}
 	if deps.Clock != nil {
 		stopClock = r.fetchClock(ctx, cfg.Masters)
@@ -108,6 +108,8 @@ type storeReporter struct {
 	log      *slog.Logger
 	identity *identity.Identity
 	deps     *Deps
+
+	replication string // Config.Replication
 
 	pin       *clusterid.Pin
 	addresses []string // of the masters
@@ -206,7 +208,8 @@ func (r *storeReporter) look(ctx context.Context) error {
 	}
 	// The id changes under a running server when a database loses its data.
 	if s.ID != r.report.ID {
-		r.report = wire.StoreReport{ID: s.ID, Server: r.Server, Location: oneLine(r.Location), Applies: s.Empty, Leaves: r.report.Leaves}
+		r.report = wire.StoreReport{ID: s.ID, Server: r.Server, Location: oneLine(r.Location), Applies: s.Empty, Leaves: r.report.Leaves,
+			Replication: r.replication}
 	}
 	if r.report.Former = nil; r.report.Applies && r.Former != nil {
 		r.report.Former = &wire.FormerStore{ID: r.Former.ID, Location: oneLine(r.Former.Location)}

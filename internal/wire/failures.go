@@ -22,3 +22,10 @@ type Unreached struct {
 	Server string `json:"server"`
 	Reason string `json:"reason"`
 }
+
+// OwnUnplaced is a default replication that lacks volume servers, with one of the filers or gateways that have that default.
+type OwnUnplaced struct {
+	Server      string `json:"server"`
+	Replication string `json:"replication"`
+	Reason      string `json:"reason"`
+}

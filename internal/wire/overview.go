@@ -81,6 +81,8 @@ type Overview struct {
 	// Unplaced says why the default replication has no writable volume, and can get none.
 	Unplaced string    `json:"unplaced,omitempty"`
 	Failures []Failure `json:"failures,omitempty"` // the most frequent first
+	// OwnUnplaced is like Unplaced, for filers and gateways that have another default replication than the masters.
+	OwnUnplaced []OwnUnplaced `json:"ownUnplaced,omitempty"`
 
 	Hosts []HostTrouble `json:"hosts,omitempty"`
 	// LostGateway is the address of the last S3 gateway if Servers has none any more.

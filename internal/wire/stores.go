@@ -31,6 +31,8 @@ type StoreReport struct {
 	Server   string `json:"server"`   // host:port of the sender
 	Copies   int    `json:"copies"`   // machines that keep every name; 0 for unknown
 	Empty    bool   `json:"empty,omitempty"`
+	// Replication is the server's own default; "" if it leaves that to the masters.
+	Replication string `json:"replication,omitempty"`
 	// Degraded says which copies of the store are not sound; "" if all are.
 	Degraded string `json:"degraded,omitempty"`
 	// Unsound has the addresses of these copies. Releases up to 0.5.0 don't send it: see UnsoundOrWords.

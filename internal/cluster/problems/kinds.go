@@ -77,6 +77,7 @@ const (
 	BackupMisdated      Kind = "backup_misdated"
 	BackupLate          Kind = "backup_late"
 	MirrorTrouble       Kind = "mirror_trouble"
+	FilerUnplaced       Kind = "filer_unplaced"
 	WritesUnstriped     Kind = "writes_unstriped"
 	SecretOpen          Kind = "secret_open"
 	MemoryShort         Kind = "memory_short"

@@ -11,7 +11,7 @@ import (
 
 // ofAbsence are the kinds that follow from the silence of volume servers.
 var ofAbsence = []Kind{VolumesUnreadable, StripesUnreadable, VolumesUnsynced, CopiesMissing, ColumnsMissing, CopiesBehind, RepairStuck, Settling,
-	NoVolumeServer, ServerUnreachable, ReplicationUnplaced, NoFreeSlot, WritesUnstriped}
+	NoVolumeServer, ServerUnreachable, ReplicationUnplaced, FilerUnplaced, NoFreeSlot, WritesUnstriped}
 
 // areOnlySlow reports whether some volume servers are slow, while no other is down and no disk is broken.
 func areOnlySlow(o *wire.Overview) bool {

@@ -320,6 +320,10 @@ var table = []row{
 		what:    "A link with another site has a problem.",
 		then:    "{subject}",
 		command: "weed site status"},
+	{kind: FilerUnplaced, weight: Warning, needsServer: true, // no error, because rules or requests may always name another replication
+		what:    "The default replication {replication} of the filer or gateway {address} lacks volume servers.",
+		then:    "Writes with it fail. Start or add volume servers, or lower -defaultReplicaPlacement.",
+		details: []string{"{reason}", "In weed server, the flag is -filer.defaultReplicaPlacement."}},
 	{kind: WritesUnstriped, weight: Warning, origin: ofAnyLoss,
 		what:    "Large objects are written as copies for now, which is slower.",
 		then:    "Bring back, replace or add disks. The copies are erasure-coded later.",

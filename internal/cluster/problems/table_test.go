@@ -152,6 +152,9 @@ var faults = map[Kind]func(*store){
 	ReplicationUnplaced: func(s *store) {
 		s.DefaultReplication, s.Unplaced = "110", "Replication 110 needs free slots in 2 data centers."
 	},
+	FilerUnplaced: func(s *store) {
+		s.OwnUnplaced = []wire.OwnUnplaced{{Server: "10.0.0.1:8888", Replication: "110", Reason: "Replication 110 needs free slots in 2 data centers."}}
+	},
 	RequestsFail: func(s *store) {
 		s.Failures = []wire.Failure{{Role: wire.RoleFiler, Server: "b:8888", Operation: "read", Cause: "over", Count: 9},
 			{Role: wire.RoleGateway, Server: "a:8333", Operation: "PutObject", Cause: "the disks are full", Count: 2, Ongoing: true}}

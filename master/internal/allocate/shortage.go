@@ -34,9 +34,9 @@ func (al *Controller) Explain(err error, placement blob.Placement, pref topology
 	return err
 }
 
-// WhyUnplaced says why writes with the default replication fail for lack of servers in the right places, or returns "". It creates nothing.
-func (al *Controller) WhyUnplaced() string {
-	tree, placement := al.term.Tree, al.term.DefaultPlacement()
+// WhyUnplaced says why writes with a replication fail for lack of servers in the right places, or returns "". It creates nothing.
+func (al *Controller) WhyUnplaced(placement blob.Placement) string {
+	tree := al.term.Tree
 	if al.term.Filling.Load() || tree.Unheard() > 0 || !tree.LacksPlaces(placement) {
 		return ""
 	}

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -35,7 +36,8 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.StateDisks = h.Registry.StateDisks.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Metadata = h.Registry.Metadata.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	o.Outgrown = h.Registry.StateDisks.Outgrown(h.Term.Now(), h.Term.Cfg.Pulse)
-	o.Unreached, o.Unplaced, o.Failures = h.Allocate.Unreached(), h.Allocate.WhyUnplaced(), h.Registry.Failures.List(h.Term.Now())
+	o.Unplaced, o.OwnUnplaced = h.Allocate.WhyUnplaced(h.Term.DefaultPlacement()), h.ownUnplaced()
+	o.Unreached, o.Failures = h.Allocate.Unreached(), h.Registry.Failures.List(h.Term.Now())
 	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
 	vacuumBytes := h.addUsage(&o)
 	session(h).markSeats(o.Servers)
@@ -73,4 +75,16 @@ func ownReadable(o *wire.Overview, dirs []string) (readable []string) {
 		}
 	}
 	return readable
+}
+
+func (h statusRoutes) ownUnplaced() (all []wire.OwnUnplaced) {
+	defaults := h.Stores.Defaults()
+	delete(defaults, h.Term.DefaultPlacement())
+	for placement, server := range defaults {
+		if reason := h.Allocate.WhyUnplaced(placement); reason != "" {
+			all = append(all, wire.OwnUnplaced{Server: server, Replication: placement.String(), Reason: reason})
+		}
+	}
+	slices.SortFunc(all, func(a, b wire.OwnUnplaced) int { return cmp.Compare(a.Replication, b.Replication) })
+	return all
 }

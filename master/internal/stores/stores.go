@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weed/internal/blob"
 	"weed/internal/wire"
 	"weed/master/internal/async"
 	"weed/master/internal/node"
@@ -233,6 +234,19 @@ func (c *Controller) Status() wire.Stores {
 	defer c.mu.Unlock()
 	c.review()
 	return wire.Stores{Stores: c.list(), Warnings: c.warnings}
+}
+
+// Defaults returns the default replications that running filers and gateways have of their own, each with one of these servers.
+func (c *Controller) Defaults() map[blob.Placement]string {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	servers := map[blob.Placement]string{}
+	for who, u := range c.uses {
+		if p, err := blob.ParsePlacement(u.Replication); err == nil && u.Replication != "" && c.runs(who, c.term.Now()) {
+			servers[p] = max(servers[p], u.Server) // max: the same server in every call
+		}
+	}
+	return servers
 }
 
 // list returns the stores by id. It drops the servers that have stopped reporting.
