@@ -117,11 +117,11 @@ func ofSpace(o *wire.Overview) []Problem {
 	case freeing && withSpace >= fresh.Copies() && fresh.Racks+fresh.DataCenters == 0:
 	case o.Unplaced != "":
 		return []Problem{New(ReplicationUnplaced, Fields{"replication": o.DefaultReplication, "reason": o.Unplaced})}
+	case slots == 0:
+		return []Problem{New(NoFreeSlot, nil)}
 	case len(o.OwnUnplaced) > 0:
 		u := o.OwnUnplaced[0]
 		return []Problem{New(FilerUnplaced, Fields{"address": u.Server, "replication": u.Replication, "reason": u.Reason})}
-	case slots == 0:
-		return []Problem{New(NoFreeSlot, nil)}
 	}
 	return nil
 }
