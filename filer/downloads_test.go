@@ -51,7 +51,11 @@ func TestStatusNamesADownloadThatBreaksOff(t *testing.T) {
 	}
 	defer response.Body.Close()
 	_, err = io.Copy(io.Discard, response.Body)
-	if got := tally.Recent(); err == nil || len(got) != 1 || !got[0].Ongoing {
+	if got := tally.Recent(); err == nil || len(got) != 0 { // the file may have expired meanwhile
 		t.Errorf("after %v the status gets %+v", err, got)
+	}
+	x.want(500, "GET", "/film", "")
+	if got := tally.Recent(); len(got) != 1 || !got[0].Ongoing {
+		t.Errorf("after the second download the status gets %+v", got)
 	}
 }

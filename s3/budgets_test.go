@@ -33,7 +33,7 @@ func TestStatusNamesABudgetThatRefuses(t *testing.T) {
 }
 
 func TestStatusNamesADownloadThatBreaksOff(t *testing.T) {
-	for cause, want := range map[error]int{client.ErrUnavailable: 1, net.ErrClosed: 0} {
+	for cause, want := range map[error]int{client.ErrUnavailable: 1, client.ErrNotFound: 0, net.ErrClosed: 0} {
 		tally := new(failures.Tally)
 		g := start(t, Config{Guard: &httpx.Guard{Failures: tally}})
 		g.as(rootKey, "PUT", "/bkt/k", strings.Repeat("x", 100_000)).want(200, "")

@@ -3,7 +3,6 @@ package s3
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"net/http"
 	"strings"
@@ -41,9 +40,7 @@ func (c *exchange) noteOutcome(status int, err error) {
 func (c *exchange) Watch(body io.ReadCloser) io.ReadCloser {
 	s, ctx, kind, path := c.server, c.http, c.kindOfRequest(), strings.Clone(c.Path)
 	return download.Watch(body, func(err error) {
-		if !errors.Is(err, objects.ErrGone) { // otherwise a client has replaced the object
-			s.cfg.Guard.NoteFailure(ctx, kind, download.Cause)
-			s.log.Error("a response was interrupted", "path", path, "error", err)
-		}
+		s.cfg.Guard.NoteFailure(ctx, kind, download.Cause)
+		s.log.Error("a response was interrupted", "path", path, "error", err)
 	})
 }

@@ -34,15 +34,19 @@ func (b bucketBlobs) Upload(ctx context.Context, bucket, key string, r io.Reader
 // Open implements objects.Blobs.
 func (b bucketBlobs) Open(ctx context.Context, chunks []codec.Chunk, start, length int64) (io.ReadCloser, error) {
 	body, err := b.service.Chunks.Open(ctx, "", chunks, start, length)
-	if errors.Is(err, client.ErrNotFound) {
-		err = fmt.Errorf("%w: %w", objects.ErrGone, err)
-	}
-	return body, err
+	return body, asGone(err)
 }
 
-// CheckLost fails if a chunk's shards were lost at its last read, and still are.
+func asGone(err error) error {
+	if errors.Is(err, client.ErrNotFound) {
+		return fmt.Errorf("%w: %w", objects.ErrGone, err)
+	}
+	return err
+}
+
+// CheckLost fails if a chunk was lost at its last read, and still is.
 func (b bucketBlobs) CheckLost(ctx context.Context, chunks []codec.Chunk, start, length int64) error {
-	return b.service.Chunks.CheckLost(ctx, chunks, start, length)
+	return asGone(b.service.Chunks.CheckLost(ctx, chunks, start, length))
 }
 
 // Probe asks whether a blob can be read, and does not wait for a server that is down.

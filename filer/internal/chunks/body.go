@@ -77,6 +77,9 @@ var brokenOff = outage.Kind{Began: "a response was interrupted", Level: slog.Lev
 func (b *contentBody) moved(n int64, err error) {
 	b.left -= n
 	b.owner.getBytes.Add(uint64(n))
+	if errors.Is(err, client.ErrNotFound) && len(b.pieces) > 0 {
+		b.owner.lost.add(b.pieces[0].chunk.FID)
+	}
 	if b.span != nil && err != nil && err != io.EOF {
 		b.span.Fail("the content could not be read: " + err.Error())
 	}

@@ -14,7 +14,7 @@ import (
 // maxLost bounds the chunks that lostChunks remembers.
 const maxLost = 4096
 
-// lostChunks remembers the chunks whose shards were lost at their last read. The zero value is ready.
+// lostChunks remembers the chunks that were missing at their last read, or whose shards were lost. The zero value is ready.
 type lostChunks struct {
 	mu   sync.RWMutex
 	fids map[blob.FileID]bool
@@ -49,7 +49,7 @@ func (s *Store) checkLost(ctx context.Context, pieces []piece) error {
 			continue
 		}
 		d, err := s.openPiece(ctx, p)
-		if errors.Is(err, client.ErrShardsLost) {
+		if errors.Is(err, client.ErrShardsLost) || errors.Is(err, client.ErrNotFound) {
 			return err
 		}
 		if s.lost.remove(p.chunk.FID); err == nil { // the read deals with other errors when it gets there

@@ -49,11 +49,7 @@ func (a *Server) noteFailure(r *call, row *httpx.ErrorRow, err error) {
 func (a *Server) sendContent(r *call, body io.ReadCloser, length int64) {
 	ctx := r.http // the body outlives the call
 	if kind, isOfClient := r.kindOfRequest(); isOfClient {
-		body = download.Watch(body, func(err error) {
-			if !errors.Is(err, objects.ErrGone) { // otherwise a client has replaced the object
-				a.cfg.Guard.NoteFailure(ctx, kind, download.Cause)
-			}
-		})
+		body = download.Watch(body, func(error) { a.cfg.Guard.NoteFailure(ctx, kind, download.Cause) })
 	}
 	ctx.Response.SetBodyStream(body, int(length))
 }

@@ -33,9 +33,10 @@ func (w *watched) WriteTo(to io.Writer) (int64, error) {
 	return n, err
 }
 
-// note knows the errors of volume servers. Any other error may come from a client that has left.
+// note knows the errors of volume servers. Any other error may come from a client that has left. A missing chunk may have expired,
+// or another gateway may have deleted its object. If the object still exists, the next download fails at its start, and counts then.
 func (w *watched) note(err error) {
-	if (errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrShardsLost)) && !errors.Is(err, context.Canceled) {
+	if (errors.Is(err, client.ErrUnavailable) || errors.Is(err, client.ErrShardsLost)) && !errors.Is(err, client.ErrNotFound) && !errors.Is(err, context.Canceled) {
 		w.failed(err)
 	}
 }
