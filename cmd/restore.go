@@ -207,6 +207,9 @@ func describeRestore(p *repo.Point) string {
 
 func describePart(p *repo.Point, t *backup.Tally, part *backup.Part) string {
 	text := fmt.Sprintf("From the point %s: %d restored (%s), %d unchanged.\n", p.Time.Format(repo.TimeLayout), t.Restored, sizeText(t.Bytes), t.Same)
+	if t.Same > 0 && t.Restored == 0 {
+		text += "Only their metadata was compared. To restore what weed check lists as lost, delete it first.\n"
+	}
 	if t.Kept > 0 && part.Overwrite {
 		text += fmt.Sprintf("%d were left out, because a directory has the place of a file, or a file has the place of a directory. -as restores them elsewhere.\n", t.Kept)
 	} else if t.Kept > 0 {

@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
 
@@ -55,6 +56,9 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 	if err != nil {
 		return err
 	}
+	if err := checkNeededDisks(e, s.overview); err != nil {
+		return err
+	}
 	if c.volumes, err = listDecidedVolumes(ctx, e); err != nil {
 		return err
 	}
@@ -86,6 +90,24 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 		return err
 	}
 	return c.carryOut(ctx, e)
+}
+
+// checkNeededDisks refuses while unreadable stripes have pieces on failed disks. Such a disk may also serve data that is not lost, and
+// that the list would not show. So it gets a question of its own.
+func checkNeededDisks(e *Env, o *wire.Overview) error {
+	var commands string
+	for i := range o.Servers {
+		for _, d := range o.Servers[i].Disks {
+			if d.Needed > 0 && d.State != "read-only" {
+				commands += "\n  " + e.advice.Command("weed disk forget "+spelling.Quote(o.Servers[i].Address)+" "+spelling.Quote(d.Dir))
+			}
+		}
+	}
+	if commands == "" {
+		return nil
+	}
+	return errors.New("nothing was given up, because failed disks still have pieces of large objects. " +
+		"If these disks will not work again, give them up first, and then repeat this command:" + commands)
 }
 
 // ofShards returns erasure.giveup for a volume, with those servers of -lost that it waits for.

@@ -1,10 +1,17 @@
 package shell
 
-import "weed/client"
+import (
+	"weed/client"
+	"weed/internal/wire"
+)
 
 // This file tells check and disk.giveup what the sets of columns can bear.
 
 func isColumn(v *client.Volume) bool { return v.Column.Set != 0 }
+
+func isOnWorkingDisk(at client.VolumeCopy) bool {
+	return !at.Stray && !wire.ReadOnlyCauses(0).OrWords(at.ReadOnlyReason).Has(wire.ReadOnlyDisk)
+}
 
 func isParity(v *client.Volume) bool {
 	return isColumn(v) && v.ID-v.Column.First >= uint32(v.Column.Data)

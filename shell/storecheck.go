@@ -227,7 +227,8 @@ func (r *storeReport) verdictText() string {
 		return "LOST: " + lost + ".\nBring back the missing disks or servers. If they are gone for ever, run: " + r.style.Command("weed disk giveup")
 	case r.mayBeBack || r.LostCount > 0 && r.columnsAway:
 		return "LOST: the data that is listed above can't be read, but a missing copy or shard may have it.\n" +
-			"Delete nothing yet. Bring back the missing disks or servers, and check again."
+			"Delete nothing yet. Bring back the missing disks or servers, and check again.\n" +
+			"If they are gone for ever, run: " + r.style.Command("weed disk giveup")
 	case len(r.LostBlobs) > 0:
 		return "LOST: the data that is listed above can't be read. Upload it again, or delete it. Once it is deleted, weed restore can bring it back.\n" +
 			"If an old disk with an intact copy comes back first, so does the data. To give up all of it, run: " + r.style.Command("weed disk giveup")

@@ -30,7 +30,7 @@ func (c *storeCheck) checkVolumes(ctx context.Context, e *Env, s *survey, volume
 	for i := range volumes {
 		v := &volumes[i]
 		if isColumn(v) {
-			r.columns[blob.VolumeID(v.ID)], r.columnsAway = true, r.columnsAway || copiesOf(v) == 0
+			r.columns[blob.VolumeID(v.ID)], r.columnsAway = true, r.columnsAway || !slices.ContainsFunc(v.Copies, isOnWorkingDisk)
 		}
 		if lacks := lacksOf(v); up.isLost(v) {
 			addFind(&r.LostVolumes, v.ID)

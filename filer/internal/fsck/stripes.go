@@ -30,7 +30,7 @@ type fate uint8
 const (
 	present   fate = iota // nothing speaks against the fragment
 	destroyed             // its column lacks it, has it damaged, or was given up
-	away                  // no server that is up has its column
+	away                  // no server that is up has its column, or its disk is broken
 	silent                // its column does not respond
 )
 
@@ -134,6 +134,9 @@ func (v *Run) examineStripes(ctx context.Context) error {
 		}
 		for _, d := range batch {
 			for i, err := range d.failures {
+				if d.fates[i] == destroyed && d.set != nil && v.volumes[d.Volume(i)].isOnBrokenDisk() { // a remount may bring it back
+					d.fates[i] = away
+				}
 				if err != nil {
 					v.noteUnreachable(d.Volume(i), err)
 				}
@@ -153,6 +156,12 @@ func (s *volumeState) fate() fate {
 		return silent
 	}
 	return present
+}
+
+func (s *volumeState) isOnBrokenDisk() bool {
+	return s.volume != nil && slices.ContainsFunc(s.volume.Copies, func(at client.VolumeCopy) bool {
+		return !at.Stray && wire.ReadOnlyCauses(0).OrWords(at.ReadOnlyReason).Has(wire.ReadOnlyDisk)
+	})
 }
 
 // examine asks the columns about a stripe. Most unlisted fragments are merely new. But if one is missing, the others are read in full,

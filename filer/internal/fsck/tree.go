@@ -141,7 +141,11 @@ func (v *Run) isUnreadable(fid blob.FileID) bool {
 // stateOf also knows the volumes that the masters have not listed.
 func (v *Run) stateOf(ctx context.Context, id blob.VolumeID) *volumeState {
 	if v.volumes[id] == nil {
-		_, err := v.checker.Client.Lookup(ctx, uint32(id))
+		// A lookup may be a second old, and may so know a volume that was given up just before this run.
+		_, err := v.checker.Client.Columns().Relocate(ctx, id)
+		if wait := v.pauseAfter(1, true); err == nil && wait > 0 && pause.For(ctx, wait) {
+			_, err = v.checker.Client.Columns().Relocate(ctx, id)
+		}
 		v.volumes[id] = &volumeState{gone: errors.Is(err, client.ErrNotFound)}
 	}
 	return v.volumes[id]
@@ -260,7 +264,7 @@ func (v *Run) reportMissing(ctx context.Context, s suspect) error {
 	// The column may come back. As after any failure, nothing is fixed, and the count of lost files is not lowered.
 	if state := v.volumes[s.awaits]; state != nil && !state.lacksShards {
 		state.lacksShards = true
-		v.fail("no server that is up has volume %d, and some stripes have too few fragments without it", s.awaits)
+		v.fail("no working disk has volume %d, and some stripes have too few fragments without it", s.awaits)
 	}
 	if _, reported := v.dangling[s.path]; reported {
 		return nil // already reported for another group
