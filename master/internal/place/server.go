@@ -75,6 +75,14 @@ func (s *Server) IsForgotten() bool {
 	return s.Replaced || s.Loss != node.NotLost || len(s.Disks) > 0 && !slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.Use != wire.DiskForgotten })
 }
 
+// IsInPlaceOf reports whether a server is a recorded holder, or runs on the empty disk that has replaced it.
+func (s *Server) IsInPlaceOf(holder *Server) bool {
+	return s.Name == holder.Name || holder.IsEmptied() && s.Address == holder.Address
+}
+
+// IsEmptied reports whether an empty disk has replaced a server. The masters plan with such a server only until its pieces are rebuilt.
+func (s *Server) IsEmptied() bool { return s.Loss == node.Emptied }
+
 // IsHeld reports whether a server keeps its removed files, and has the space for only a few more volumes.
 func (s *Server) IsHeld() bool {
 	const fewVolumes = 4

@@ -155,7 +155,7 @@ func (f *Facts) placesForShard(code *state.Code, number int) ([]*place.Server, e
 		Beside: slices.Delete(slices.Clone(code.Holders), number, number+1), MembersFirst: number < code.Scheme.Data,
 		Suits:  func(s *place.Server) bool { return (!whole || s != holder) && f.mayTake(code, number, s) },
 		Takes:  func(s *place.Server) bool { return f.free(s).Takes(int64(f.shardBytes(code))) },
-		Prefer: func(a, b *place.Server) int { return place.FirstIf(a == holder, b == holder) }, // the members need not learn a new holder
+		Prefer: func(a, b *place.Server) int { return place.FirstIf(a.IsInPlaceOf(holder), b.IsInPlaceOf(holder)) },
 	}, f.Servers)
 	if places != nil {
 		return places, nil

@@ -45,19 +45,20 @@ func (f *SetFacts) placesAmong(servers []*place.Server, position int, better boo
 		return s.Name == own.Holder && f.isReported(position) && !f.Recorded(position).Causes().Has(unwritable) ||
 			slices.ContainsFunc(f.formers(position), func(r *topology.Column) bool { return r.Server == string(s.Name) })
 	}
-	bytes := max(f.ColumnBytes(), 1)
+	bytes, holder := max(f.ColumnBytes(), 1), f.holder(position)
 	takes := func(s *place.Server) bool { return f.free(s).Takes(bytes) }
 	suits := func(s *place.Server) bool {
-		lends := f.needsSuccessor(position) && (f.free(s).Lends(bytes) || (s.Name == own.Holder || hasOlder(s)) && f.free(s).Passes(bytes))
+		lends := f.needsSuccessor(position) && (f.free(s).Lends(bytes) || (s.IsInPlaceOf(holder) || hasOlder(s)) && f.free(s).Passes(bytes))
 		near := f.Set.Placement.DataCenters > 0 || slices.ContainsFunc(others, func(name state.ServerID) bool { return f.Server(name).DataCenter == s.DataCenter })
 		// A holder whose own column is being replaced counts too, because that rebuild may be given up.
 		taken := slices.Contains(others, s.Name) || s.Name != own.Holder && slices.Contains(f.Set.Holders(), s.Name)
 		// A nearly full disk reports no free slot, but has one for the column that it had before.
-		hasSlot := s.FreeSlots > 0 || hasOlder(s) || s.Name == own.Target || s.Name == own.Holder
+		hasSlot := s.FreeSlots > 0 || hasOlder(s) || s.Name == own.Target || s.IsInPlaceOf(holder)
 		return near && !taken && takesColumn(s) && hasSlot && (takes(s) || lends) && f.excess(append(slices.Clip(others), s.Name)) <= most
 	}
 	return f.request().Fill(place.Vacancy{Beside: others, Suits: suits, Takes: takes, Prefer: func(a, b *place.Server) int {
-		return cmp.Or(place.FirstIf(a.Name == own.Target, b.Name == own.Target), place.FirstIf(hasOlder(a), hasOlder(b)), place.FirstIf(a.Name == own.Holder, b.Name == own.Holder))
+		return cmp.Or(place.FirstIf(a.Name == own.Target, b.Name == own.Target), place.FirstIf(hasOlder(a), hasOlder(b)),
+			place.FirstIf(a.IsInPlaceOf(holder), b.IsInPlaceOf(holder)))
 	}}, servers)
 }
 

@@ -73,7 +73,7 @@ func (f *Facts) takesShard(code *state.Code, number int, s *place.Server) bool {
 		return true // it has been built already
 	case f.condition(code, number) == intact:
 		return r.Takes(bytes)
-	case s.Name == code.Holders[number]: // a new disk in the place of the old one is then as full as that disk was
+	case s.IsInPlaceOf(f.Server(code.Holders[number])): // a new disk in the place of the old one is then as full as that disk was
 		return r.Takes(bytes) || r.Passes(bytes)
 	}
 	return r.Lends(bytes)

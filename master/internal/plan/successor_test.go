@@ -1,0 +1,48 @@
+package plan
+
+import (
+	"testing"
+
+	"weed/internal/cluster/space"
+	"weed/master/internal/node"
+	"weed/master/internal/place"
+	"weed/master/state"
+)
+
+// replaceDisk puts a new server at the address of an old server. Only the new server's reserve is free.
+func replaceDisk(old, fresh *place.Server, reserve int64) {
+	old.Up, old.Presence, old.Loss, old.Address, fresh.Address = false, place.Gone, node.Emptied, "bay:1", "bay:1"
+	fresh.FreeSlots, fresh.Free = 0, space.Free{Spare: -1, Work: reserve, Volume: 2 * reserve}
+}
+
+// A new disk has a new name, and must still become as full as the disk that it replaces.
+func TestNewDiskTakesTheLastPiecesOfTheOldDisk(t *testing.T) {
+	f := codedFacts()
+	f.Shards = f.Shards[:2]
+	if replaceDisk(f.Servers[2], f.Servers[3], 1<<20); !hasStep(f, Send) {
+		t.Error("the shard is not rebuilt:", Decide(f).Waits)
+	}
+	if f.Servers[3].Address = "other:1"; hasStep(f, Send) {
+		t.Error("another disk gives its whole reserve for the shard")
+	}
+	wantGuards(t, RebuildColumn, func() *SetFacts {
+		f := closedSet(5)
+		f.Reports = f.Reports[1:]
+		replaceDisk(f.Servers[0], f.Servers[4], f.ColumnBytes())
+		return f
+	}, setChanges{"it is another disk": func(f *SetFacts) { f.Servers[4].Address = "other:1" }})
+}
+
+func TestBetterSchemeLeavesANewDiskToItsRepair(t *testing.T) {
+	f := codedFacts()
+	f.Flag.Mode, f.Volume.Erasure.Code.ID, f.Members[0].Code, f.Members[1].Code = state.Auto, 8, 8, 8
+	for i := range f.Shards {
+		f.Shards[i].Code = 8
+	}
+	if !hasStep(f, Compact) {
+		t.Fatal("the provisional code stays")
+	}
+	if f.Servers = append(f.Servers, &place.Server{Name: "old", Presence: place.Gone, Loss: node.Emptied}); hasStep(f, Compact) {
+		t.Error("the better scheme takes space that the pieces of a replaced disk need")
+	}
+}
