@@ -48,7 +48,7 @@ func TestRecheck(t *testing.T) {
 			_, err = v.dat().WriteAt([]byte{^data[0]}, b.DataOffset)
 			must(t, err)
 			want("a foreign write", true, ErrCorrupt)
-			must(t, v.log.Patch(v.log.Snapshot(), data[:1], b.DataOffset))
+			must(t, v.writer().Exclusive(func(l *Log) error { return l.Patch(l.Snapshot(), data[:1], b.DataOffset) }))
 			want("its repair", true, ErrCorrupt)
 			b, err = open(v)
 			must(t, err)
