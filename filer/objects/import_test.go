@@ -294,3 +294,13 @@ func TestImportWritesNoRowForAWrongContent(t *testing.T) {
 		}
 	}
 }
+
+func TestImportRefusesNamesThatNoStoreCanRemember(t *testing.T) {
+	long := strings.Repeat("x", 40_000)
+	for _, call := range []objects.ImportCall{{Source: long}, {Source: "http://old", Bucket: long}} {
+		call.Op = objects.ImportFinish
+		if result, err := call.Serve(t.Context(), nil, nil); err != nil || !strings.Contains(result.Refusal, "too long") {
+			t.Errorf("%+v, %v", result, err)
+		}
+	}
+}

@@ -88,6 +88,9 @@ func whereSlashIsKnown(want *Bucket, step func() error) error {
 // Serve carries the call out. content is that of an ImportPut. Errors: ErrNotImporting, format.ErrOld, and those of Buckets.Put.
 func (c *ImportCall) Serve(ctx context.Context, b *Buckets, content io.Reader) (r ImportResult, err error) {
 	i := importer{b, c.Source}
+	if len(i.endSetting(c.Bucket)) > store.MaxKeyBytes {
+		return ImportResult{Refusal: "the address of the source, or the name of the bucket, is too long"}, nil
+	}
 	switch c.Settings.Name = c.Bucket; c.Op {
 	case ImportUnfinished:
 		if r.Unfinished, err = i.unfinished(ctx); err == nil {
