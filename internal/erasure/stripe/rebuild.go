@@ -58,7 +58,14 @@ func (j *Job) Rebuild() (Result, error) {
 
 // keepsLocal reports whether the earlier column on this server has to stay if the new column lacks a key.
 func (c *census) keepsLocal(h *holders) bool {
-	return c.Local.ID != 0 && h.have&local != 0 && !c.isDead(h)
+	return c.Local.ID != 0 && h.have&local != 0 && !c.isDead(h) && !c.isUseless(h)
+}
+
+// isUseless reports whether Local has only a damaged fragment of a stripe that more than m positions lack in all their columns. No silent
+// column could complete that stripe. Otherwise two old disks with such fragments would wait for each other's rebuild.
+func (c *census) isUseless(h *holders) bool {
+	lacking := c.positionsOf(c.sure()) &^ c.positionsOf(h.have)
+	return h.damaged&local != 0 && h.have&c.current == 0 && c.failure == nil && lacking.Count() > int(c.Column.Parity)
 }
 
 func (c *census) checkLocal(absent []*holders) error {
