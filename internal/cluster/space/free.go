@@ -76,9 +76,10 @@ func spareOf(d *wire.Disk) int64 {
 
 func bounded(bytes uint64) int64 { return int64(min(bytes, unlimited)) }
 
-// With returns the free space that is left beside a claim.
+// With returns the free space that is left beside a claim. What is owed keeps only new data away, and not the repairs and vacuums,
+// which may use Work. So a new disk that is too small for its repair can still free space.
 func (r Free) With(c Claim) Free {
-	r.Spare, r.Work, r.Frees = r.Spare-c.Takes, r.Work-c.Takes, r.Frees+c.Frees
+	r.Spare, r.Work, r.Frees = r.Spare-c.Takes-c.Owed, r.Work-c.Takes, r.Frees+c.Frees
 	return r
 }
 

@@ -13,13 +13,18 @@ import (
 type Claim struct {
 	Takes int64 // that they write
 	Frees int64 // that they give back in the end
+	Owed  int64 // of lost pieces that wait for their repair there
 }
 
 // Plus returns the sum of two claims.
-func (c Claim) Plus(other Claim) Claim { return Claim{c.Takes + other.Takes, c.Frees + other.Frees} }
+func (c Claim) Plus(other Claim) Claim {
+	return Claim{c.Takes + other.Takes, c.Frees + other.Frees, c.Owed + other.Owed}
+}
 
 // Minus returns c without another claim.
-func (c Claim) Minus(other Claim) Claim { return Claim{c.Takes - other.Takes, c.Frees - other.Frees} }
+func (c Claim) Minus(other Claim) Claim {
+	return Claim{c.Takes - other.Takes, c.Frees - other.Frees, c.Owed - other.Owed}
+}
 
 // Claims are claims by the names of servers.
 type Claims map[string]Claim
@@ -36,10 +41,12 @@ type Kind uint8
 
 // The kinds.
 const (
-	Copying    Kind = iota // a copy is created
-	Compacting             // the copies are vacuumed
-	Coding                 // a step of erasure coding runs
-	Waiting                // the copies wait to be replaced by shards
+	Copying     Kind = iota // a copy is created
+	Compacting              // the copies are vacuumed
+	Coding                  // a step of erasure coding runs
+	Waiting                 // the copies wait to be replaced by shards
+	LostShards              // shards wait for their repair
+	LostColumns             // columns wait for their repair. A set goes by its first volume
 	kinds
 )
 

@@ -124,7 +124,7 @@ func TestLedger(t *testing.T) {
 	l.Set(Copying, 2, Claims{"a": {Takes: 5}, "b": {Takes: 7}})
 	before, others := l.Sum(), l.Beside(1)
 	l.Set(Copying, 2, nil)
-	if before["a"] != (Claim{15, 30}) || others.On("a") != (Claim{Takes: 5}) || len(l.Sum()) != 1 || l.Writing("a", Copying, Coding) != 10 {
+	if before["a"] != (Claim{Takes: 15, Frees: 30}) || others.On("a") != (Claim{Takes: 5}) || len(l.Sum()) != 1 || l.Writing("a", Copying, Coding) != 10 {
 		t.Errorf("before %v, and now %v", before, l.Sum())
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/cluster/space"
 	"weed/internal/task/outage"
 	"weed/internal/wire"
 	"weed/master/internal/async"
@@ -148,22 +149,32 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 	return made, nil
 }
 
-// reserve chooses the servers of new volumes. It skips the servers on which a volume may not have the space to become full, unless only
-// those are left. An operator who names a number gets all slots.
+// reserve chooses the servers of new volumes. It skips the servers that are being repaired, and those on which a volume may not have the
+// space to become full, unless only those are left. It never takes the space of a repair. An operator who names a number gets all slots.
 func (al *Controller) reserve(key topology.LayoutKey, pref topology.Preference, count int) ([]*topology.Reservation, error) {
-	var tight []string
+	if count != 0 {
+		return al.term.Tree.Reserve(key, pref, count)
+	}
+	var tight, owed []string
 	claims := al.term.Ledger.Sum()
 	al.term.Tree.WalkServers(func(s topology.ServerStatus) {
-		if s.Free > 0 && al.term.FreeOf(s.Disks).With(claims[s.Name]).Tight() {
+		if claim := claims[s.Name]; s.Free > 0 && (claim.Owed > 0 || al.term.FreeOf(s.Disks).With(claim).Tight()) {
 			tight = append(tight, s.Name)
 		}
-	})
-	if len(tight) > 0 && count == 0 {
-		if plans, err := al.term.Tree.ReserveWithout(tight, key, pref, count); err == nil {
-			return plans, nil
+		if al.isKeptForRepair(&s, claims) {
+			owed = append(owed, s.Name)
 		}
+	})
+	plans, err := al.term.Tree.ReserveWithout(tight, key, pref, 0)
+	if err != nil && len(owed) < len(tight) {
+		return al.term.Tree.ReserveWithout(owed, key, pref, 0)
 	}
-	return al.term.Tree.Reserve(key, pref, count)
+	return plans, err
+}
+
+// isKeptForRepair reports whether a server has free slots, but needs their space for lost pieces.
+func (al *Controller) isKeptForRepair(s *topology.ServerStatus, claims space.Claims) bool {
+	return s.Free > 0 && claims[s.Name].Owed > 0 && al.term.FreeOf(s.Disks).With(claims[s.Name]).Tight()
 }
 
 // createRecords creates the records of planned volumes in the state Creating, and claims these volumes.

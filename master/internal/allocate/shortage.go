@@ -66,7 +66,7 @@ type slotSurvey struct {
 }
 
 func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
-	s := &slotSurvey{}
+	s, claims := &slotSurvey{}, al.term.Ledger.Sum()
 	rack, inRack := "", 0 // the last rack with free slots
 	al.term.Tree.WalkServers(func(at topology.ServerStatus) {
 		if pref.DataCenter != "" && pref.DataCenter != at.DataCenter || pref.Rack != "" && pref.Rack != at.Rack ||
@@ -78,6 +78,8 @@ func (al *Controller) surveySlots(pref topology.Preference) *slotSurvey {
 		switch {
 		case al.term.Tree.Draining(at.Name):
 			s.draining++
+		case al.isKeptForRepair(&at, claims):
+			s.full = append(s.full, at.URL+" (its repair needs the free space)")
 		case at.Free > 0:
 			if here := at.DataCenter + "/" + at.Rack; here != rack {
 				s.open, rack, inRack = append(s.open, ""), here, 0

@@ -40,6 +40,7 @@ type simDisk struct {
 
 	store         *simStore
 	name, machine string
+	address       string // the first name at its place
 	total         int64
 	up            bool
 	copies        map[uint32]*simCopy
@@ -58,12 +59,24 @@ func (s *simStore) addDisk(machine string, total int64) *simDisk {
 	d := &simDisk{store: s, machine: machine, total: total, idle: make(chan struct{}, 1)}
 	async.Kick(d.idle)
 	s.mu.Lock()
-	// The order of the names breaks ties, so the seed chooses it. A name has no port, so that nothing can dial it.
-	d.name = fmt.Sprintf("%03d-disk%d", s.rng.IntN(1000), len(s.byName))
+	// The order of the names breaks ties, so the seed chooses it. The port of a name is not valid, so that nothing can dial it.
+	d.name = fmt.Sprintf("%03d-disk%d:99999", s.rng.IntN(1000), len(s.byName))
+	d.address, s.byAddress[d.name] = d.name, d
 	s.disks, s.byName[d.name] = append(s.disks, d), d
 	s.mu.Unlock()
 	d.insertEmpty()
 	return d
+}
+
+// insertNew is insertEmpty for a disk that gets a new name, as with -disks. The old name stays down.
+func (d *simDisk) insertNew() {
+	s := d.store
+	s.mu.Lock()
+	s.byName[d.name] = &simDisk{store: s, name: d.name}
+	d.name = fmt.Sprintf("%03d-new%d:99999", s.rng.IntN(1000), len(s.byName))
+	s.byName[d.name] = d
+	s.mu.Unlock()
+	d.insertEmpty()
 }
 
 // insertEmpty starts the server with an empty disk.
@@ -72,6 +85,9 @@ func (d *simDisk) insertEmpty() {
 	defer d.store.mu.Unlock()
 	d.up, d.copies, d.shards, d.shardBytes, d.told = true, map[uint32]*simCopy{}, map[simShard]wire.Shard{}, 0, nil
 	d.beat = wire.Heartbeat{URL: d.name, Machine: d.machine, Columns: true, Incarnation: d.beat.Incarnation + 1, Shards: d.beat.Shards + 1}
+	if d.name != d.address {
+		d.beat.Address, d.beat.Identity = d.address, d.name
+	}
 	if d.store.inRacks {
 		d.beat.Rack = d.machine
 	}
@@ -81,7 +97,7 @@ func (d *simDisk) insertEmpty() {
 func (d *simDisk) probe(path string, out any) bool {
 	if path == wire.PathIdentity {
 		if who, wanted := out.(*wire.ServerIdentity); wanted {
-			*who = wire.ServerIdentity{Name: d.name, SetsPlacement: true}
+			*who = wire.ServerIdentity{Name: d.name, Identity: d.beat.Identity, Incarnation: d.beat.Incarnation, SetsPlacement: true}
 		}
 		return true
 	}
@@ -228,7 +244,7 @@ func (s *simStore) obey(host, path string, in, out any) (changed []*simDisk, err
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.note(host, path, in)
-	d := s.byName[host]
+	d := s.byAddress[host]
 	if d == nil || !d.up {
 		return nil, syscall.ECONNREFUSED
 	}

@@ -122,7 +122,8 @@ func liveRandomly(t *testing.T, seed uint64) {
 		case 1:
 			t.Log("lose and replace", d.name)
 			s.lose(d)
-			s.replace(d)
+			d.insertNew()
+			s.rest()
 		case 2:
 			t.Log("add a disk to", d.machine)
 			before := s.usable()

@@ -2,10 +2,13 @@ package leadership
 
 import (
 	"flag"
+	"fmt"
 	"slices"
 	"testing"
 
+	"weed/internal/test/seeded"
 	"weed/internal/test/thin"
+	"weed/master/internal/node"
 )
 
 var simLog = flag.Bool("sim.log", false, "print the leader's log")
@@ -80,6 +83,25 @@ func TestWritesAfterALoss(t *testing.T) {
 			s.remove(0.2)
 			s.rest()
 			s.wantWhole()
+		}
+	}
+}
+
+// A new disk looks empty until its repair has ended. The clients must not take the space that the repair needs.
+func TestClientsFillTheStoreDuringARepair(t *testing.T) {
+	thin.Omit(t)
+	t.Parallel()
+	for _, disks := range [][]int64{equal(5, 8), {4, 8, 8, 8, 8}, {4, 8, 16, 8, 8, 12}} {
+		for variant := range 4 {
+			stripes, insert := variant >= 2, []func(*simDisk){(*simDisk).insertNew, (*simDisk).insertEmpty}[variant%2]
+			t.Run(fmt.Sprint(disks, variant), func(t *testing.T) {
+				s := simRun{seed: seeded.Seed(), stripes: stripes}.start(t, 2, sizeLimit(100, [][]int64{disks}), func(*node.Config) {}, disks)
+				s.fillTo(s.usable() * 8 / 10)
+				s.lose(s.disks[0])
+				insert(s.disks[0])
+				s.fillTo(1 << 62)
+				s.wantWhole()
+			})
 		}
 	}
 }

@@ -41,6 +41,7 @@ type simStore struct {
 	rng       *rand.Rand
 	disks     []*simDisk
 	byName    map[string]*simDisk
+	byAddress map[string]*simDisk
 	codeBytes map[uint64]uint64 // the sharded part of a log, by code
 	changes   int               // counts the commands that have changed something
 	working   int               // long steps in progress
@@ -83,7 +84,7 @@ func startSimStore(t *testing.T, losses int, limit int64, change func(*node.Conf
 
 func (r simRun) start(t *testing.T, losses int, limit int64, change func(*node.Config), machines ...[]int64) *simStore {
 	s := &simStore{simRun: r, t: t, limit: limit, byName: map[string]*simDisk{}, codeBytes: map[uint64]uint64{}, arrived: map[uint32]int{}}
-	s.sets, s.striped = map[uint64]*simSet{}, map[string]int64{}
+	s.sets, s.striped, s.byAddress = map[uint64]*simSet{}, map[string]int64{}, map[string]*simDisk{}
 	s.rng = rand.New(rand.NewPCG(r.seed, 2))
 	clock, random := termtest.Clock(asynctest.NewSerial(r.seed)), rand.NewPCG(r.seed, 3).Uint64
 	if r.parallel {

@@ -106,18 +106,20 @@ func (c *coded) tend() {
 		// being seeded, may still read from the shards.
 		if c.Waits = waitsForGroup; c.settled() {
 			c.Waits = ""
-			next := c.code.Scheme
-			if better, ok := c.betterScheme(c.code); ok {
-				next = better
-			}
+			next, _ := c.betterScheme(c.code)
 			c.writeCode(state.Code{Scheme: next}, "retiring its shards")
 		}
 		return
 	}
 	var where []string
 	for n, holder := range c.code.Holders {
-		if at := c.Server(holder); c.standing(at, c.code, n) != intact {
+		at := c.Server(holder)
+		standing := c.standing(at, c.code, n)
+		if standing != intact {
 			where = append(where, at.Address)
+		}
+		if standing == lost {
+			c.reserveFor(at, c.Servers, int64(c.shardBytes(c.code)))
 		}
 	}
 	c.Margin, c.Missing = c.code.Scheme.Parity-len(where), len(where)

@@ -53,6 +53,9 @@ type Outlook struct {
 	noPlace  string // why no server can take a shard
 	Unsure   bool   // the decision has lacked a list of shards
 
+	// Owed is the space that the lost shards or columns need on the disks that have replaced their holders.
+	Owed space.Claims
+
 	// A set.
 	Leftovers   []wire.Leftover
 	Stage       Stage
@@ -63,9 +66,23 @@ type Outlook struct {
 
 func (o *Outlook) add(s Step) { o.Steps = append(o.Steps, s) }
 
+// reserveFor keeps the space for a lost piece on the server in the place of its holder. That server may be the only one that can take
+// the piece, and its disk looks empty for as long as the repair takes.
+func (o *Outlook) reserveFor(holder *place.Server, servers []*place.Server, bytes int64) {
+	if holder.Presence < place.Unknown && !holder.IsEmptied() {
+		return
+	}
+	if i := slices.IndexFunc(servers, func(s *place.Server) bool { return s.Presence >= place.Unknown && s.IsInPlaceOf(holder) }); i >= 0 {
+		if o.Owed == nil {
+			o.Owed = space.Claims{}
+		}
+		o.Owed.Add(string(servers[i].Name), space.Claim{Owed: bytes})
+	}
+}
+
 // IsAtRest reports whether the unit needs no attention until something changes.
 func (o *Outlook) IsAtRest() bool {
-	return len(o.Steps)+len(o.Backlog)+len(o.Frees)+len(o.Leftovers) == 0 && !o.Unfinished && !o.Unchecked && !o.Unsure &&
+	return len(o.Steps)+len(o.Backlog)+len(o.Frees)+len(o.Owed)+len(o.Leftovers) == 0 && !o.Unfinished && !o.Unchecked && !o.Unsure &&
 		!o.Expanded && o.Waits == "" && o.Trouble.Reason == ""
 }
 

@@ -73,24 +73,25 @@ func (f *Facts) choose() (state.Code, error) {
 // kind of record, and masters that have lost their records find it again.
 func provisional(code *state.Code) bool { return code.ID%2 == 0 }
 
-// betterScheme returns the scheme that auto prefers to a provisional code, if that scheme fits now.
-func (f *Facts) betterScheme(code *state.Code) (better state.Scheme, ok bool) {
+// betterScheme returns the scheme that auto prefers to a provisional code, or else the scheme of the code. outdone says that
+// the better scheme fits now. Space that other volumes are to free may never come, and each attempt would encode the volume again.
+func (f *Facts) betterScheme(code *state.Code) (better state.Scheme, outdone bool) {
 	if policy, _ := f.PolicyOf(f.Volume); policy.Mode != state.Auto || !provisional(code) {
-		return better, false
+		return code.Scheme, false
 	}
 	for _, scheme := range f.rule().Before(code.Scheme) {
 		if _, err := f.holdersFor(scheme, false); mayFit(err) {
-			return scheme, true
+			return scheme, !errors.Is(err, errSpaceTaken)
 		}
 	}
-	return better, false
+	return code.Scheme, false
 }
 
 // holdersFor returns the holders for a scheme, or says why the scheme does not fit. With borrows, shards may stay in the reserves of disks.
 func (f *Facts) holdersFor(scheme state.Scheme, borrows bool) ([]state.ServerID, error) {
 	r, bytes := f.request(), f.nextShardBytes(scheme)
 	now := place.Where(r.Offered(), func(s *place.Server) bool {
-		return (borrows || f.keepsShard(s, bytes)) && f.buildsShard(s, bytes, borrows)
+		return (borrows && f.sparesRepair(s, bytes) || f.keepsShard(s, bytes)) && f.buildsShard(s, bytes, borrows)
 	})
 	holders, err := r.Holders(scheme, now)
 	if mayFit(err) || f.Impatient {

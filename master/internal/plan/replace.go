@@ -24,8 +24,6 @@ func (c *coded) replace() (ending bool) {
 	allPlain := c.all(func(m *Member) bool { return m.Code == 0 })
 	var final, again string // why the code ends for good, or why the next code follows
 	better, outdone := c.betterScheme(c.code)
-	// The space of a new disk only looks free until the pieces of the old disk are rebuilt.
-	outdone = outdone && !slices.ContainsFunc(c.Servers, (*place.Server).IsEmptied)
 	held := slices.ContainsFunc(c.code.Holders, func(name state.ServerID) bool { return c.Server(name).IsHeld() })
 	switch {
 	case !c.alike() || !primary.in(c.code):

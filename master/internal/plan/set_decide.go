@@ -198,6 +198,9 @@ func (d *setDecision) sources(without *topology.Column) (all []wire.ColumnSource
 // replace rebuilds or moves a column, if that is due. It returns true if the column has a place, so that the set has to be closed.
 func (d *setDecision) replace(position int) bool {
 	holder, c, b := d.holder(position), d.condition(position), Backlog{Kind: wire.WorkRepair, Bytes: uint64(d.ColumnBytes())}
+	if c == lost {
+		d.reserveFor(holder, d.Servers, d.ColumnBytes())
+	}
 	// A move begins only while no other column is being replaced.
 	idle := d.count(func(i int) bool { return i != position && d.Set.Columns[i].Target != "" && d.isReported(i) }) == 0
 	var places []*place.Server

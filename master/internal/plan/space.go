@@ -49,7 +49,13 @@ func (f *Facts) marginOn(s *place.Server) int64 {
 // mayKeepShard is keepsShard if the running jobs fail, or have been counted twice. With borrows, the reserve counts too.
 func (f *Facts) mayKeepShard(s *place.Server, bytes int64, borrows bool) bool {
 	r := f.freeAfter(s).With(space.Claim{Takes: -f.Others.On(string(s.Name)).Takes})
-	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees)
+	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees) && f.sparesRepair(s, bytes)
+}
+
+// sparesRepair reports whether the lost pieces that wait for a server still fit there, if so many bytes stay in its reserve.
+func (f *Facts) sparesRepair(s *place.Server, bytes int64) bool {
+	owed := f.Others.On(string(s.Name)).Owed
+	return owed == 0 || f.free(s).Passes(bytes+owed)
 }
 
 // buildsShard reports whether a server has the space to build a shard of the next code, beside all that it still holds then.

@@ -33,7 +33,8 @@ func TestNewDiskTakesTheLastPiecesOfTheOldDisk(t *testing.T) {
 	}, setChanges{"it is another disk": func(f *SetFacts) { f.Servers[4].Address = "other:1" }})
 }
 
-func TestBetterSchemeLeavesANewDiskToItsRepair(t *testing.T) {
+// provisionalFacts returns a volume that is about to be compacted for a wider scheme.
+func provisionalFacts(t *testing.T) *Facts {
 	f := codedFacts()
 	f.Flag.Mode, f.Volume.Erasure.Code.ID, f.Members[0].Code, f.Members[1].Code = state.Auto, 8, 8, 8
 	for i := range f.Shards {
@@ -42,7 +43,31 @@ func TestBetterSchemeLeavesANewDiskToItsRepair(t *testing.T) {
 	if !hasStep(f, Compact) {
 		t.Fatal("the provisional code stays")
 	}
-	if f.Servers = append(f.Servers, &place.Server{Name: "old", Presence: place.Gone, Loss: node.Emptied}); hasStep(f, Compact) {
+	return f
+}
+
+// claimOtherDisks lets another volume claim space on the servers without a shard.
+func claimOtherDisks(f *Facts, claim func(space.Free) space.Claim) {
+	var ledger space.Ledger
+	claims := space.Claims{}
+	for _, s := range f.Servers[3:] {
+		claims.Add(string(s.Name), claim(s.Free))
+	}
+	ledger.Set(space.Coding, f.ID+1, claims)
+	f.Others = ledger.Beside(f.ID)
+}
+
+func TestBetterSchemeLeavesANewDiskToItsRepair(t *testing.T) {
+	f := provisionalFacts(t)
+	if claimOtherDisks(f, func(free space.Free) space.Claim { return space.Claim{Owed: free.Spare} }); hasStep(f, Compact) {
 		t.Error("the better scheme takes space that the pieces of a replaced disk need")
+	}
+}
+
+// If that space does not come, the volume gets its old scheme again, and would then begin another attempt.
+func TestBetterSchemeDoesNotCountOnSpaceThatIsTaken(t *testing.T) {
+	f := provisionalFacts(t)
+	if claimOtherDisks(f, func(free space.Free) space.Claim { return space.Claim{Takes: free.Work} }); hasStep(f, Compact) {
+		t.Error("the volume gives its shards up")
 	}
 }

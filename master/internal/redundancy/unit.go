@@ -187,8 +187,10 @@ func (c *Controller) examine(servers *plan.Cluster, k key) *decision {
 	}
 	if k.isSet {
 		c.Sets.note(u, &d.Outlook)
+		c.term.Ledger.Set(space.LostColumns, k.id, d.Owed)
 	} else {
 		u.memory = d.volume.Memory
+		c.term.Ledger.Set(space.LostShards, k.id, d.Owed)
 		if c.logObstacles(d.volume, &d.Outlook); !u.changesLog() { // otherwise the facts show only a part of that step
 			c.noteEncoding(d.volume, &u.outlook, &d.Outlook)
 		}

@@ -175,7 +175,7 @@ func (rg *Controller) whoIsAt(address string) (who wire.ServerIdentity, answered
 	}
 	ctx, cancel := rg.term.Clock.WithTimeout(rg.term.Ctx, address, min(max(rg.term.Cfg.Pulse/2, 100*time.Millisecond), time.Second))
 	defer cancel()
-	err := rg.term.Client.GetJSON(ctx, address, wire.PathIdentity, &who)
+	err := rg.term.Probes.GetJSON(ctx, address, wire.PathIdentity, &who)
 	var status *client.StatusError
 	return who, err == nil || errors.As(err, &status) || errors.As(err, new(*clusterid.StrangerError)), errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, trust.ErrStranger) || errors.Is(err, trust.ErrOpen)
 }
