@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,6 +22,18 @@ import (
 	"weed/internal/task/pace"
 	"weed/internal/wire"
 )
+
+// The compressor creates a channel at its first use. That must not be within a bubble of synctest, whichever tests are chosen.
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "backup-")
+	if err == nil {
+		_, err = (&repo.Repo{Target: target.Dir(dir)}).Begin(context.Background(), "000102030405060708090a0b0c0d0e0f", false)
+	}
+	if err := errors.Join(err, os.RemoveAll(dir)); err != nil {
+		panic(err)
+	}
+	m.Run()
+}
 
 func TestTamperingComesBeforeTheError(t *testing.T) {
 	result, err := Result{Warnings: target.Warnings{Tampered: "somebody has tampered"}}, errors.New("the key needs more")

@@ -56,6 +56,7 @@ type setCopy struct {
 
 // run returns how many stripes of the saved rows lack a fragment.
 func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
+	var wait sourceWait
 	for since := time.Now(); ; c.job.sets.forgive() {
 		before := lacking
 		if lacking, err = c.try(ctx); !errors.As(err, new(sourceError)) {
@@ -65,7 +66,7 @@ func (c *setCopy) run(ctx context.Context) (lacking int, err error) {
 			since = time.Now()
 		}
 		// One lost stripe must not keep all others out of the backup. The wait for the columns that are away is not repeated for each set.
-		late := time.Since(since) > remote.Patience
+		late := !wait.goesOn(c.job.Options, "the data of some large objects", time.Since(since), err)
 		if (late || c.job.lacksStripes) && c.survey != nil && !remote.IsDenied(err) {
 			c.giveUp()
 			return lacking, nil

@@ -26,15 +26,16 @@ import (
 
 // memorySet is a set of 3+2 from volume 10 on, and its backups.
 type memorySet struct {
-	t       *testing.T
-	repo    *repo.Repo
-	at      wire.SetLocation
-	columns [5]map[blob.Key]stripe.Fragment // nil while the column is away
-	rows    map[blob.Key][][]byte           // the data of the live stripes
-	cookie  blob.Cookie                     // of all stripes
-	lacking int                             // stripes, in the last point
-	skipped []string                        // if there are any, the backup sees no rows
-	ended   bool                            // the set has no record
+	warnings int
+	t        *testing.T
+	repo     *repo.Repo
+	at       wire.SetLocation
+	columns  [5]map[blob.Key]stripe.Fragment // nil while the column is away
+	rows     map[blob.Key][][]byte           // the data of the live stripes
+	cookie   blob.Cookie                     // of all stripes
+	lacking  int                             // stripes, in the last point
+	skipped  []string                        // if there are any, the backup sees no rows
+	ended    bool                            // the set has no record
 }
 
 const testPieceBytes = 10_000
@@ -116,7 +117,7 @@ func (s *memorySet) backUp() (*repo.Point, error) {
 	ctx, named := s.t.Context(), map[blob.Key]blob.Cookie{}
 	run, err := s.repo.Begin(ctx, "000102030405060708090a0b0c0d0e0f", false)
 	check(s.t, err)
-	j := &job{Options: &Options{SkipStores: s.skipped}, repo: s.repo, run: run, clock: trustedtime.New(), sets: s}
+	j := &job{Options: &Options{SkipStores: s.skipped, Warn: func(string) { s.warnings++ }}, repo: s.repo, run: run, clock: trustedtime.New(), sets: s}
 	for key := range s.rows {
 		if s.skipped == nil {
 			named[key] = s.cookie
@@ -217,8 +218,8 @@ func TestLostStripesAreReported(t *testing.T) {
 		}
 		s.columns[0][2].Data[0]++
 		s.columns[3], s.columns[4] = nil, nil
-		if p, err := s.backUp(); err != nil || s.lacking != 2 {
-			t.Errorf("the point is %+v: %v", p, err)
+		if p, err := s.backUp(); err != nil || s.lacking != 2 || s.warnings != 1 {
+			t.Errorf("after %d announced waits, the point is %+v: %v", s.warnings, p, err)
 		}
 		s.columns[1] = nil
 		for _, s.skipped = range [][]string{nil, {"other"}} {

@@ -18,13 +18,18 @@ const unreadAdvice = "Bring back the missing disks or servers, and run the backu
 
 // keepsWaiting reports whether a volume that has failed for some time gets another try.
 func (c *volumeCopy) keepsWaiting(waited time.Duration, why error) bool {
-	j, patience := c.job, cmp.Or(c.job.patience, remote.Patience)
-	if j.awaited[c.volume.ID] {
-		return false
-	}
-	if waited > patience/20 && !c.hasWarned && j.Warn != nil { // a change of the primary is not worth a warning
-		c.hasWarned = true
-		j.Warn(fmt.Sprintf("the backup waits up to %.0f seconds for volume %d, and then goes on without it (%v)", patience.Seconds(), c.volume.ID, why))
+	return !c.job.awaited[c.volume.ID] && c.wait.goesOn(c.job.Options, fmt.Sprint("volume ", c.volume.ID), waited, why)
+}
+
+// A sourceWait is the wait for one volume or set that can't be read.
+type sourceWait struct{ isAnnounced bool }
+
+// goesOn reports whether the time is not up yet, and tells the operator once what the backup waits for.
+func (w *sourceWait) goesOn(opts *Options, what string, waited time.Duration, why error) bool {
+	patience := cmp.Or(opts.patience, remote.Patience)
+	if waited > patience/20 && !w.isAnnounced && opts.Warn != nil { // a change of the primary is not worth a warning
+		w.isAnnounced = true
+		opts.Warn(fmt.Sprintf("the backup waits up to %.0f seconds for %s, and then goes on without it (%v)", patience.Seconds(), what, why))
 	}
 	return waited <= patience
 }

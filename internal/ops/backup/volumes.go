@@ -46,7 +46,7 @@ type volumeCopy struct {
 	end      int64 // of the segments, in the log
 
 	compactions int // that have made it start again
-	hasWarned   bool
+	wait        sourceWait
 }
 
 // run reports whether the point has to go without the volume.
