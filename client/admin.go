@@ -54,6 +54,8 @@ type VolumeCopy struct {
 	LostEnd bool `json:"lostEnd,omitempty"`
 	// UnknownWrites says that damage hides which blobs some acknowledged writes have created, replaced or deleted.
 	UnknownWrites bool `json:"unknownWrites,omitempty"`
+	// BrokenDisk says that the disk of the copy can't be written.
+	BrokenDisk bool `json:"brokenDisk,omitempty"`
 	// Disk is the ordinal of the server's directory.
 	Disk int `json:"-"`
 }
@@ -205,6 +207,7 @@ func addCopy(byID map[uint32]*Volume, r *reportedCopy, at VolumeCopy) {
 	at.SizeBytes, at.ShardedBytes, at.FileCount = r.SizeBytes, r.ShardedBytes, r.FileCount
 	at.DeleteCount, at.DeletedByteCount = r.DeleteCount, r.DeletedByteCount
 	at.ReadOnly, at.ReadOnlyReason, at.LostEnd = r.ReadOnly, r.ReadOnlyReason, r.Causes().Has(wire.ReadOnlyLostEnd)
+	at.BrokenDisk = r.Causes().Has(wire.ReadOnlyDisk)
 	at.ModifiedAtSecond, at.UnknownWrites = r.ModifiedAtSecond, r.Causes().Has(wire.ReadOnlyUnknownWrites)
 	at.Disk = r.Disk
 	at.Stray = !slices.Contains(r.Members, at.Server)

@@ -2,7 +2,6 @@ package shell
 
 import (
 	"weed/client"
-	"weed/internal/wire"
 )
 
 // This file tells check and disk.giveup what the sets of columns can bear.
@@ -10,7 +9,7 @@ import (
 func isColumn(v *client.Volume) bool { return v.Column.Set != 0 }
 
 func isOnWorkingDisk(at client.VolumeCopy) bool {
-	return !at.Stray && !wire.ReadOnlyCauses(0).OrWords(at.ReadOnlyReason).Has(wire.ReadOnlyDisk)
+	return !at.Stray && !at.BrokenDisk
 }
 
 func isParity(v *client.Volume) bool {

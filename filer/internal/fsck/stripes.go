@@ -160,7 +160,7 @@ func (s *volumeState) fate() fate {
 
 func (s *volumeState) isOnBrokenDisk() bool {
 	return s.volume != nil && slices.ContainsFunc(s.volume.Copies, func(at client.VolumeCopy) bool {
-		return !at.Stray && wire.ReadOnlyCauses(0).OrWords(at.ReadOnlyReason).Has(wire.ReadOnlyDisk)
+		return !at.Stray && at.BrokenDisk
 	})
 }
 

@@ -55,7 +55,7 @@ func (c restoredCopies) probe(ctx context.Context, v *repo.Volume, sentTo string
 	found := lost
 	for _, at := range now.Copies {
 		// Any other orphan replica is a copy that the masters have begun, or that they will not adopt by themselves.
-		if at.Stray && at.Server != sentTo && now.Reason != "" || wire.ReadOnlyCauses(0).OrWords(at.ReadOnlyReason).Has(wire.ReadOnlyDisk) {
+		if at.Stray && at.Server != sentTo && now.Reason != "" || at.BrokenDisk {
 			continue
 		}
 		switch whole, err := c.isWholeOn(ctx, at.Server, v); {
