@@ -39,6 +39,7 @@ jobs:
           - chaos-disks
           - sweep
           - simulators
+          - disk-faults
           - life
           - life-fixed
           - life-plants

@@ -135,12 +135,14 @@ func faultParts() []*part {
 		name: "sweep", about: "bad requests to the routes of all servers",
 		steps: []*step{target("sweep SWEEP_TIME=3m", long, "internal/test/sweep/TestAll").withNewSeed()},
 	}, {
-		name: "simulators", about: "the simulators with new seeds, and a fault at each operation of a disk",
+		name: "simulators", about: "the simulators with new seeds",
 		steps: []*step{
 			target("sim BUDGET=45s", unit, in(".", "replication/TestSim filer/internal/sites/TestSim master/internal/plan/Test*Simulator")...).withNewSeed(),
 			target("sim-space BUDGET=30s", long, "master/internal/leadership/*").withNewSeed(),
-			target("faults BUDGET=30s", unit, in("internal/test/voltest", "Test*Operation TestModel")...).withNewSeed(),
 		},
+	}, {
+		name: "disk-faults", about: "a fault at each operation of a disk",
+		steps: []*step{target("faults BUDGET=30s", unit, in("internal/test/voltest", "Test*Operation TestModel")...).withNewSeed()},
 	}}
 }
 
