@@ -120,9 +120,7 @@ func (b *Backend) Run(ctx context.Context) error {
 	group.Go(func() { b.watch(b.parts.Life) })
 	group.Go(func() { b.notifier.Run(b.parts.Life) })
 	group.Go(func() { b.parts.Sites.Run(b.parts.Life, chunks.NewID(), b.links) })
-	if b.parts.Chunks.Capabilities().Census != nil { // no other store can have stripes
-		group.Go(func() { b.parts.Checker.JudgeSkipped(b.parts.Life, watchEvery) })
-	}
+	group.Go(func() { b.parts.Checker.VerifyWhenDue(b.parts.Life, watchEvery) })
 	if b.cfg.UploadTime != 0 {
 		group.Go(func() { b.parts.Buckets.AbortIdleUploads(b.parts.Life, b.cfg.UploadTime, b.cfg.ExpireEvery) })
 	}

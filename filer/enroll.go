@@ -223,8 +223,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	r.lookAtRestore(ctx)
 	stripes := r.lookAtStripes(ctx)
 	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty && !r.report.Restoring
-	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil { // otherwise the last count stays
-		r.report.LostFiles, r.report.Stripes = lost, stripes
+	mark, markErr := fsck.Unchecked(ctx, r.store)
+	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil && markErr == nil { // otherwise the last count stays
+		r.report.LostFiles, r.report.Stripes, r.report.Unchecked = lost, stripes, mark != 0
 	}
 	if reason, err := paused.Reason(ctx, r.store); err == nil {
 		r.report.Paused = reason != ""
@@ -323,7 +324,7 @@ func (r *storeReporter) send(ctx context.Context) error {
 	if verdict.Skipped != 0 {
 		err = fsck.NoteSkipped(ctx, r.store, verdict.Skipped)
 	}
-	return errors.Join(err, r.identity.Join(ctx, verdict.Cluster))
+	return errors.Join(err, r.identity.NoteHeir(ctx, verdict.OwnLine), r.identity.Join(ctx, verdict.Cluster))
 }
 
 // succeed prepares an empty store to take the place of a lost store, and lets the next report force that.

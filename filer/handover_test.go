@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weed/client"
+	"weed/filer/internal/fsck"
 	"weed/filer/internal/identity"
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
@@ -28,6 +29,7 @@ type sharedDatabase struct {
 	now   time.Time
 
 	mastersAway atomic.Bool
+	heir        atomic.Uint64 // see wire.StoreVerdict.OwnLine
 }
 
 func newSharedDatabase(t *testing.T) *sharedDatabase {
@@ -66,7 +68,7 @@ func (d *sharedDatabase) server(line, wanted clusterid.Line) *storeReporter {
 			w.WriteHeader(http.StatusMisdirectedRequest)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(wire.StoreVerdict{Cluster: line.Cluster().String()})
+		_ = json.NewEncoder(w).Encode(wire.StoreVerdict{Cluster: line.Cluster().String(), OwnLine: clusterid.Line(d.heir.Load())})
 	}))
 	d.t.Cleanup(master.Close)
 	pin, addresses := &clusterid.Pin{Wanted: wanted}, []string{master.Listener.Addr().String()}
@@ -181,4 +183,28 @@ func TestHandoverIsRefusedByAServerWithoutMasters(t *testing.T) {
 		_ = d.run(1, trial)
 	}
 	d.want(trial, realStore, false)
+}
+
+func TestNewMastersAskForOneCheck(t *testing.T) {
+	d := newSharedDatabase(t)
+	var last store.Version
+	start := func(line, wanted clusterid.Line, marks bool) {
+		t.Helper()
+		r := d.server(line, wanted)
+		_ = d.run(15, r)
+		mark, err := fsck.Unchecked(t.Context(), d.store)
+		if err != nil || (mark != last) != marks || r.report.Unchecked != (mark != 0) {
+			t.Fatalf("the mark %d follows %d, and the report is %+v: %v", mark, last, r.report, err)
+		}
+		last = mark
+	}
+	start(realStore, 0, false)
+	for _, heir := range []uint64{7, 8} {
+		d.heir.Store(heir)
+		start(realStore, 0, true)
+		start(realStore, 0, false)
+	}
+	d.heir.Store(0)
+	start(trialStore, trialStore, true)
+	start(trialStore, trialStore, false)
 }

@@ -52,6 +52,7 @@ func (r *storeReporter) takeMetadata(ctx context.Context) (err error) {
 		r.noteStranger("-acceptStore has not taken effect yet: " + err.Error())
 	default:
 		r.pin.Set(r.pin.Wanted)
+		r.report.Unchecked = !r.report.Empty // the first report follows without another look
 	}
 	return err
 }

@@ -78,6 +78,12 @@ var situations = []struct {
 	{"a new leader waits for reports", 1, 4, func(s *situation) { s.Survival.Partial, s.Space, s.Servers = true, nil, s.Servers[:2] }},
 	{"a disk is slow", 1, 4, func(s *situation) { s.silence(1, true) }},
 	{"a disk has failed", 1, 4, func(s *situation) { s.failDisk(1) }},
+	{"its replacement is mounted", 1, 4, func(s *situation) {
+		s.failDisk(1)
+		d := &s.Servers[1].Disks[0]
+		d.State, d.Blank = "missing", true
+	}},
+	{"its master moves to another disk", 1, 4, func(s *situation) { s.masters.Members[0].MissingSeconds, s.masters.Members[0].Machine = 9, "nas1" }},
 	{"its replacement is being filled", 1, 4, func(s *situation) {
 		s.degrade(wire.TroubleColumnMissing, wire.Work{Running: true, Filling: "nas1:8081", DoneBytes: tib / 4, BytesPerSecond: 100 << 20, LeftSeconds: 7864})
 		s.Copyings = []wire.Copying{{Volume: 2, To: "nas1:8081", Doing: "return: nas1:8081 has 0 B of 8 B"}}

@@ -71,14 +71,16 @@ func (c *storeCheck) awaitAgreement(ctx context.Context, e *Env, s *survey) {
 	foundLoss := r.LostCount > 0 || len(r.LostBlobs) > 0
 	foundAll := !foundLoss && len(r.Unchecked) == 0
 	lags := func(s *survey) bool {
-		return foundAll && (s.has(problems.FilesLost) || s.has(problems.StripesUnverified)) ||
+		return foundAll && (s.has(problems.FilesLost) || s.has(problems.StripesUnverified) || s.has(problems.MetadataUnchecked)) ||
 			foundLoss && len(r.LostVolumes) == 0 && !s.has(problems.FilesLost) && !s.has(problems.DiskDamaged)
 	}
 	for now, polls := *s, 0; lags(&now) && polls < agreePolls && pause.For(ctx, e.shell.pollEvery); polls++ {
 		now, _ = takeSurvey(ctx, e) // the verdict does not depend on it
 	}
 	if foundLoss || foundAll { // this check replaces the last check
-		s.problems = slices.DeleteFunc(s.problems, func(p problems.Problem) bool { return p.Kind == problems.FilesLost })
+		s.problems = slices.DeleteFunc(s.problems, func(p problems.Problem) bool {
+			return p.Kind == problems.FilesLost || p.Kind == problems.MetadataUnchecked
+		})
 	}
 }
 

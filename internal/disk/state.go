@@ -64,6 +64,17 @@ var (
 	ErrMissing = errors.New("the directory is gone, or its disk is not mounted")
 )
 
+// An Absence is an ErrMissing with its reason.
+type Absence string
+
+// ErrBlank says that a path has an empty directory, which is not known as a bare mount point.
+const ErrBlank Absence = "an empty directory is at its path"
+
+func (a Absence) Error() string { return string(a) }
+
+// Is makes an Absence match ErrMissing.
+func (a Absence) Is(target error) bool { return target == ErrMissing }
+
 // linuxEUCLEAN is how ext4 and XFS report damage of their own structures.
 const linuxEUCLEAN = syscall.Errno(117)
 

@@ -39,6 +39,8 @@ type StoreReport struct {
 	Unsound []string `json:"unsound,omitempty"`
 	// LostFiles counts the files and objects whose chunks the last check has not found.
 	LostFiles uint64 `json:"lostFiles,omitempty"`
+	// Unchecked says that the store may name chunks whose loss no master knows of. Releases up to 0.7.0 don't send it.
+	Unchecked bool `json:"unchecked,omitempty"`
 	// Restoring says that the store refuses clients, because a restore into it is not finished.
 	Restoring bool `json:"restoring,omitempty"`
 	// SiteTrouble is the first problem that site.status reports; "" if there is none.
@@ -178,6 +180,7 @@ const (
 	StoreSiteTrouble = "site"       // a link with another site has a problem
 	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
 	StoreUnverified  = "unverified" // columns have skipped keys, and a store has not been verified since
+	StoreUnchecked   = "unchecked"  // see StoreReport.Unchecked
 	StoreLeaked      = "leaked"     // columns keep fragments that no row of a store needs
 	StoreRestoring   = "restoring"  // a restore into a store is not finished
 	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more

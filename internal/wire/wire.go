@@ -323,6 +323,8 @@ type Disk struct {
 	Needed int `json:"needed,omitempty"`
 	// Foreign says that the disk at this path belongs to another server, and is left alone.
 	Foreign bool `json:"foreign,omitempty"`
+	// Blank says that an empty directory is at the path of this missing disk.
+	Blank bool `json:"blank,omitempty"`
 }
 
 // HeartbeatReply is the master's answer.

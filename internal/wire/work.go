@@ -41,4 +41,6 @@ type Work struct {
 	Filling   string `json:"filling,omitempty"` // with spaces between them
 	// Stuck says why a part of the work can't go on, and what helps. Releases up to 0.5.0 don't send it.
 	Stuck string `json:"stuck,omitempty"`
+	// StuckVolume is the volume that Stuck is about, or 0. Releases up to 0.7.0 name it in Stuck.
+	StuckVolume uint32 `json:"stuckVolume,omitempty"`
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/disk"
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/internal/security/secret"
@@ -125,7 +126,7 @@ func (s *Set) Begin(ctx context.Context, former Former, seats int, own *secret.S
 		return err
 	}
 	s.survey() // the servers have new ids
-	s.take(s.match(s.found, func(int, absence) bool { return false }))
+	s.take(s.match(s.found, func(int, disk.Absence) bool { return false }))
 	s.Pending = false
 	return saveAll()
 }

@@ -33,26 +33,26 @@ func fileSystemOf(dir string, mount disk.Mount) string {
 
 // doubtOf returns why the empty directory with an ordinal may be a bare mount point, or "" if it is plainly a disk.
 // absent are the disks that are at no path.
-func (l *Layout) doubtOf(found []finding, i int, absent []Disk) absence {
+func (l *Layout) doubtOf(found []finding, i int, absent []Disk) disk.Absence {
 	f := &found[i]
 	if k := slices.IndexFunc(absent, func(d Disk) bool { return d.unmounted(f) }); k >= 0 {
-		return absence("nothing is mounted at " + absent[k].Mount)
+		return disk.Absence("nothing is mounted at " + absent[k].Mount)
 	}
 	if mount := bareMountPoint(found, i); mount != "" {
-		return absence("nothing is mounted at " + mount)
+		return disk.Absence("nothing is mounted at " + mount)
 	}
 	// In a container the bare mount point of the host is a mount, too. It then shows a deeper directory, and of the host's file system.
 	switch {
 	case f.mount.Point == "", slices.ContainsFunc(l.Disks, func(d Disk) bool { return d.FileSystem != "" && d.FileSystem == f.fileSystem }):
 		return ""
 	case f.mount.IsVolatile():
-		return absence("it is on " + f.mount.Type + ", and not on a disk")
+		return disk.Absence("it is on " + f.mount.Type + ", and not on a disk")
 	case f.fast: // it is often a directory of the system's disk, and a wrong guess costs only speed
 		return ""
 	case f.mount.Root == "/", slices.ContainsFunc(l.Disks, func(d Disk) bool { return d.Root == f.mount.Root }):
 		return ""
 	}
-	return absence(fmt.Sprintf("it shows the directory %s of %s, and not a disk of its own", f.mount.Root, f.mount.Source))
+	return disk.Absence(fmt.Sprintf("it shows the directory %s of %s, and not a disk of its own", f.mount.Root, f.mount.Source))
 }
 
 // bareMountPoint returns where a disk should be mounted for an empty directory, or "". No layout may know the directory yet, so the

@@ -10,22 +10,18 @@ import (
 	"weed/internal/disk"
 )
 
-// absence is a disk.ErrMissing with its reason.
-type absence string
-
-func (a absence) Error() string        { return string(a) }
-func (a absence) Is(target error) bool { return target == disk.ErrMissing }
-
-func isAbsence(err error) bool { return errors.As(err, new(absence)) }
+func isAbsence(err error) bool { return errors.As(err, new(disk.Absence)) }
 
 const (
-	errGone    absence = "its disk is not there"
-	errEmpty   absence = "an empty directory is at its path"
-	errForeign absence = "it has the files of another server, which are left alone: take it out of the list, or mount an empty disk there"
+	errGone    disk.Absence = "its disk is not there"
+	errForeign disk.Absence = "it has the files of another server, which are left alone: take it out of the list, or mount an empty disk there"
 )
 
 // IsForeign reports whether the path with an ordinal has the disk of another server.
 func (s *Set) IsForeign(i int) bool { return errors.Is(s.places[i].err, errForeign) }
+
+// IsBlank reports whether the path with an ordinal has an empty directory that Replace would take.
+func (s *Set) IsBlank(i int) bool { return errors.Is(s.places[i].err, disk.ErrBlank) }
 
 // A verdict says which disk is at a path.
 type verdict struct {
@@ -66,7 +62,7 @@ func latest(found []finding) (*Layout, error) {
 
 // match finds the disk of each directory, and updates the layout. accept decides whether an empty directory becomes a new disk.
 // doubt then says why the directory may be a bare mount point, or is "". A directory on the device of another disk is never accepted.
-func (l *Layout) match(found []finding, accept func(i int, doubt absence) bool) []verdict {
+func (l *Layout) match(found []finding, accept func(i int, doubt disk.Absence) bool) []verdict {
 	verdicts := make([]verdict, len(found))
 	isPlaced := func(d Disk) bool {
 		return slices.ContainsFunc(verdicts, func(v verdict) bool { return v.disk == d.ID })
@@ -98,9 +94,9 @@ func (l *Layout) match(found []finding, accept func(i int, doubt absence) bool) 
 		case !f.isEmpty():
 			v.err = errForeign
 		case !accept(i, doubt) && (doubt != "" || shared == nil):
-			v.err = cmp.Or(doubt, errEmpty)
+			v.err = cmp.Or(doubt, disk.ErrBlank)
 		case shared != nil:
-			v.err = absence(shared.Error())
+			v.err = disk.Absence(shared.Error())
 		default:
 			*v = l.replace(before)
 		}
@@ -129,10 +125,10 @@ func (l *Layout) matchByID(found []finding, verdicts []verdict) {
 		default:
 			first := slices.IndexFunc(verdicts, func(v verdict) bool { return v.disk == f.file.Disk })
 			if first >= 0 && found[first].file.layout.Revision >= f.file.layout.Revision {
-				v.err = absence("it is an older copy of " + found[first].Path)
+				v.err = disk.Absence("it is an older copy of " + found[first].Path)
 				continue
 			} else if first >= 0 {
-				verdicts[first] = verdict{err: absence("it is an older copy of " + f.Path)}
+				verdicts[first] = verdict{err: disk.Absence("it is an older copy of " + f.Path)}
 			}
 			if v.disk = f.file.Disk; l.disk(v.disk) == nil { // it was given up, or was added while the other disks were away
 				l.Disks = append(l.Disks, Disk{ID: v.disk})

@@ -90,7 +90,7 @@ func Survey(cfg Config) (*Set, error) {
 		return s, err
 	}
 	s.Layout, s.saved = *l.clone(), encode(l, "")
-	s.take(s.match(s.found, func(_ int, doubt absence) bool { return s.Pending && doubt == "" }))
+	s.take(s.match(s.found, func(_ int, doubt disk.Absence) bool { return s.Pending && doubt == "" }))
 	return s, nil
 }
 
@@ -182,7 +182,7 @@ func (p *place) unwatch() {
 // keep on each disk, or nil.
 func (s *Set) Open(ctx context.Context, own *secret.Secret) {
 	s.keepSecret(own)
-	s.take(s.match(s.found, func(_ int, doubt absence) bool { return doubt == "" }))
+	s.take(s.match(s.found, func(_ int, doubt disk.Absence) bool { return doubt == "" }))
 	s.renewSetBack()
 	for i, p := range s.places {
 		if p.adopt {
@@ -238,7 +238,7 @@ func (s *Set) Refresh(ctx context.Context) {
 // Look reads which disk is at each path now.
 func (s *Set) Look(ctx context.Context) {
 	s.survey()
-	s.take(s.match(s.found, func(int, absence) bool { return false }))
+	s.take(s.match(s.found, func(int, disk.Absence) bool { return false }))
 	s.renewSetBack()
 	s.Save(ctx)
 }
@@ -351,7 +351,7 @@ func (s *Set) Replace(ctx context.Context, i int, force bool) error {
 	s.survey()
 	f := &s.found[i]
 	var refusal error
-	s.take(s.match(s.found, func(k int, doubt absence) bool {
+	s.take(s.match(s.found, func(k int, doubt disk.Absence) bool {
 		if k == i && doubt != "" && !force {
 			refusal = fmt.Errorf("%s: %w, so data would fill another file system: mount the new disk, or add -force. A container may need a restart to see a new mount", f.Path, doubt)
 		}

@@ -112,7 +112,7 @@ func TestSeatsReturnWithTheirDisks(t *testing.T) {
 
 func TestBareMountPointIsMissing(t *testing.T) {
 	l := Layout{Machine: "m", Disks: []Disk{{ID: "a", Path: "/mnt/a", Mount: "/mnt/a"}, {ID: "b", Path: "/mnt/b", Mount: "/mnt/b"}}}
-	atStart := func(_ int, doubt absence) bool { return doubt == "" }
+	atStart := func(_ int, doubt disk.Absence) bool { return doubt == "" }
 	// The disk b is mounted where a was, and nothing where b was.
 	found := []finding{{Finding: roster.Finding{Path: "/mnt/a", Mount: "/mnt/a"}, file: &file{Disk: "b", layout: l}}, {Finding: roster.Finding{Path: "/mnt/b", Mount: "/"}}}
 	for range 2 {
@@ -146,7 +146,7 @@ func TestEmptyDirectoryInAContainer(t *testing.T) {
 			l.Disks[0].FileSystem = "old"
 		}
 		found := []finding{{Finding: roster.Finding{Path: "/disk2", Mount: "/disk2"}, mount: disk.Mount{Point: "/disk2", Root: c.root, Type: c.kind}, fileSystem: c.fileSystem}}
-		v := l.match(found, func(_ int, doubt absence) bool { return doubt == "" })[0]
+		v := l.match(found, func(_ int, doubt disk.Absence) bool { return doubt == "" })[0]
 		if v.adopt != c.taken || !c.taken && (v.disk != "b" || !errors.Is(v.err, disk.ErrMissing)) {
 			t.Errorf("%s: %+v", c.name, v)
 		}

@@ -42,7 +42,8 @@ func (r *reporter) report(ctx context.Context) {
 		if !status.State.Broken() {
 			status = disk.Status{State: disk.Failed, Reason: "its volume server keeps ending: see the log"}
 		}
-		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, Drives: r.Disks.Drives(i), Foreign: r.Disks.IsForeign(i)}
+		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, Drives: r.Disks.Drives(i),
+			Foreign: r.Disks.IsForeign(i), Blank: r.Disks.IsBlank(i)}
 		send(server.Address, d, r.Disks.IsDrained(i) && !r.Disks.HasSeat(i), func(c wire.DiskCommand) error {
 			return r.command(ctx, i, c)
 		})
@@ -50,7 +51,8 @@ func (r *reporter) report(ctx context.Context) {
 	var working []wire.ServerDisk // the fast directories, which nobody else reports
 	for i := len(r.Volumes); i < r.Disks.Count(); i++ {
 		status, space := r.Disks.Status(i), r.Disks.Space(i)
-		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, MetadataOnly: true, Drives: r.Disks.Drives(i)}
+		d := wire.Disk{Dir: r.Disks.Path(i), State: string(status.State), Reason: status.Reason, MetadataOnly: true, Drives: r.Disks.Drives(i),
+			Blank: r.Disks.IsBlank(i)}
 		if d.IsBroken() {
 			send(r.Master.Address, d, false, func(c wire.DiskCommand) error { return r.command(ctx, i, c) })
 			continue

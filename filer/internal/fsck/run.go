@@ -49,6 +49,8 @@ type Run struct {
 	result  wire.VerifyResult // used only by the goroutine that calls run
 	marks   *chunks.Marks
 
+	isAutomatic bool // no operator has asked for it
+
 	unreadable  map[blob.FileID]bool // see Begin and addKnownDamage
 	volumes     map[blob.VolumeID]*volumeState
 	dissolved   map[blob.VolumeID]bool     // by the first volume of a set
@@ -105,6 +107,7 @@ func (v *Run) fail(format string, args ...any) {
 // run runs all phases, and records failures in the result.
 func (v *Run) run(ctx context.Context) {
 	skipped, _, _ := readNumber(ctx, v.checker.Store, skippedSetting) // without the token, the leader's warning stays
+	unchecked, _ := Unchecked(ctx, v.checker.Store)                   // the same holds for the mark
 	err := v.checker.Files.CheckStore(ctx)
 	if err == nil {
 		err = v.look(ctx)
@@ -124,7 +127,7 @@ func (v *Run) run(ctx context.Context) {
 	case err != nil:
 		v.fail("%v", err)
 	}
-	v.rememberLost(ctx, skipped)
+	v.rememberLost(ctx, skipped, unchecked)
 	v.result.Unused = max(v.indexes.blobs-v.indexes.used, 0)
 	v.result.Blobs, v.result.Volumes = v.blobs.Load(), v.listed.Load()
 }

@@ -87,6 +87,9 @@ func (i *Identity) Take(ctx context.Context, to clusterid.Line, alone bool) erro
 	case h.version != t.announced: // another announcement may have replaced an objection
 		t.announced, t.since = h.version, i.now()
 	case alone || waited >= objectionTime:
+		if err := i.markUnchecked(ctx); err != nil {
+			return err
+		}
 		_, err = i.store.SetSetting(ctx, raw.SettingCluster, i.version, []byte(to.Cluster().String()))
 		if t.written, t.since = err == nil, i.now(); t.written {
 			i.logChange(to)

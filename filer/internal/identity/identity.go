@@ -41,6 +41,7 @@ type Identity struct {
 
 	handover handover // in the store, at the last Look
 	taking   taking
+	heir     clusterid.Line // that NoteHeir has dealt with
 }
 
 // New returns an Identity that has not read the store yet.
@@ -60,7 +61,7 @@ func (i *Identity) Look(ctx context.Context) (_ Status, err error) {
 		return Status{}, err
 	}
 	if id != i.status.ID {
-		i.status, i.own = Status{ID: id, Empty: true}, clusterid.ID{}
+		i.status, i.own, i.heir = Status{ID: id, Empty: true}, clusterid.ID{}, 0
 	}
 	if i.status.Empty {
 		has, err := hasNames(ctx, i.store)

@@ -57,6 +57,7 @@ const (
 	MasterUnfit         Kind = "master_unfit"
 	Settling            Kind = "settling"
 	MetadataDifferent   Kind = "metadata_different"
+	MetadataUnchecked   Kind = "metadata_unchecked"
 	StripesUnverified   Kind = "stripes_unverified"
 	MetadataOneCopy     Kind = "metadata_one_copy"
 	MetadataOther       Kind = "metadata_other"

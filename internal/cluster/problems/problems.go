@@ -54,7 +54,11 @@ func ofMasters(s *client.ClusterStatus, now time.Time) (all []Problem) {
 			if m.Foreign || wire.AdviceNamesStranger(s.Advice, m.Address) {
 				kind = MasterForeign
 			}
-			all = append(all, New(kind, f).unsafeIf(m.Voter).since(now.Add(-time.Duration(m.MissingSeconds)*time.Second)))
+			p := New(kind, f).unsafeIf(m.Voter).since(now.Add(-time.Duration(m.MissingSeconds) * time.Second))
+			if kind == MasterDown && m.Machine != "" { // with -disks, an operator can't start a single master
+				p.Then = "weed server starts it again by itself. If that does not happen, check its machine."
+			}
+			all = append(all, p)
 		}
 	}
 	if f := (Fields{}); s.Leader == "" {
@@ -153,6 +157,7 @@ var storeKinds = map[string]Kind{
 	wire.StoreDegraded:    MetadataDegraded,
 	wire.StoreSiteTrouble: MirrorTrouble,
 	wire.StoreOneCopy:     MetadataOneCopy,
+	wire.StoreUnchecked:   MetadataUnchecked,
 	wire.StoreUnverified:  StripesUnverified,
 	wire.StoreLeaked:      PiecesLeaked,
 	wire.StoreRestoring:   RestoreUnfinished,

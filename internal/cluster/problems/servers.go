@@ -159,6 +159,9 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk, drained bool) Problem {
 	}
 	p := New(kind, f)
 	p.disk = d
+	if kind == DiskBroken && d.Blank {
+		p.Then = "An empty directory is at its path. If that is the new disk, the command fills it."
+	}
 	return p
 }
 

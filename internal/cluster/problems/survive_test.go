@@ -35,6 +35,15 @@ func TestSpaceWithShards(t *testing.T) {
 	}
 }
 
+func TestSpaceNamesNoSchemeThatLacksDisks(t *testing.T) {
+	o := onDisks(1, 4)
+	o.DataShards, o.ParityShards, o.Space = 3, 1, &wire.Space{UsableBytes: 90}
+	o.Servers[0].Disks[0].State = "failed"
+	if got := SpaceOf(o); !strings.HasPrefix(got.String(), "About 90 B more fit on the disks that work.") {
+		t.Error(&got)
+	}
+}
+
 func TestNotesOnLosses(t *testing.T) {
 	database := []wire.StoreStatus{{UsedBy: []string{"a:1"}}}
 	for _, c := range []struct {

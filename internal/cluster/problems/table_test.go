@@ -109,7 +109,7 @@ var faults = map[Kind]func(*store){
 		m.MissingSeconds, m.Foreign, m.Store, m.WantedStore = 1, true, "00000000000000aa", "00000000000000bb"
 	},
 	MasterDown:  func(s *store) { s.Members[0].MissingSeconds = 1 },
-	RepairStuck: func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkRepair, Stuck: "add a disk"}} },
+	RepairStuck: func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkRepair, Stuck: "add a disk", StuckVolume: 7}} },
 	CopiesMissing: func(s *store) {
 		withTrouble(wire.TroubleCopyMissing, 0, 5)(s)
 		withTrouble(wire.TroubleShardMissing, 0, 6)(s)
@@ -128,6 +128,7 @@ var faults = map[Kind]func(*store){
 	MasterUnfit:       func(s *store) { s.Members[0].Trouble = "has a full disk, at /m: free some space there" },
 	Settling:          func(s *store) { s.Settling = true },
 	MetadataDifferent: withWarning(wire.StoreDifferent, "7f (/f1), 8a (/f2)"),
+	MetadataUnchecked: withWarning(wire.StoreUnchecked, "7f (/data/filer)"),
 	StripesUnverified: withWarning(wire.StoreUnverified, "7f (/data/filer)"),
 	MetadataOneCopy:   withWarning(wire.StoreOneCopy, "7f (/data/filer)"),
 	MetadataOther:     withWarning("of_a_later_release", ""),
@@ -137,7 +138,7 @@ var faults = map[Kind]func(*store){
 	},
 	SurviveStuck:      func(s *store) { s.Survive.Waits = "add a disk" },
 	ReplicationStuck:  func(s *store) { s.Changing, s.ChangeStuck = 2, "add a disk" },
-	WorkStuck:         func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkDrain, Stuck: "add a disk"}} },
+	WorkStuck:         func(s *store) { s.Work = []wire.Work{{Kind: wire.WorkDrain, Stuck: "add a disk", StuckVolume: 7}} },
 	DiskDrainStuck:    withDisk(wire.Disk{Stuck: "no other disk has space"}),
 	DiskUnmounted:     withDisk(wire.Disk{Warning: "it was a mount of its own"}),
 	DiskOldState:      withDisk(wire.Disk{OldState: true}),

@@ -26,7 +26,8 @@ type Space struct {
 	// Parts add up to RawBytes. A leader of 0.6.0 or earlier gives none, and neither does a leader that still waits for reports.
 	Parts []SpacePart `json:"parts,omitempty"`
 
-	unknown bool // UsableBytes is low only because disks have not reported
+	unknown    bool // UsableBytes is low only because disks have not reported
+	lacksDisks bool // too few disks work for the Scheme
 }
 
 // Brief returns the line of plain status.
@@ -46,7 +47,11 @@ func (space *Space) String() string {
 	if space.Copies == 1 {
 		copies = "1 copy"
 	}
-	return fmt.Sprintf("About %s more fit with %s. %s %s.", amount.Bytes(space.UsableBytes), cmp.Or(space.Scheme, copies), space.usedText(), space.takenText())
+	how := "with " + cmp.Or(space.Scheme, copies)
+	if space.lacksDisks {
+		how = "on the disks that work"
+	}
+	return fmt.Sprintf("About %s more fit %s. %s %s.", amount.Bytes(space.UsableBytes), how, space.usedText(), space.takenText())
 }
 
 // SpaceOf counts only the servers that are up.
@@ -66,6 +71,7 @@ func SpaceOf(o *wire.Overview) Space {
 	} else {
 		space.UsableBytes = space.estimate(o, account)
 	}
+	space.lacksDisks = account.Disks < o.DataShards+o.ParityShards
 	isFull := slices.ContainsFunc(servers, func(s model.Server) bool {
 		return slices.ContainsFunc(s.Disks, func(d wire.Disk) bool { return d.IsFull() })
 	})

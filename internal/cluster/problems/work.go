@@ -64,7 +64,11 @@ func ofScrubs(o *wire.Overview) []Problem {
 // ofWork returns the background work that can't go on.
 func ofWork(o *wire.Overview) (all []Problem) {
 	for _, w := range o.Work {
-		switch f := (Fields{"work": string(w.Kind), "reason": w.Stuck}); {
+		f := Fields{"work": string(w.Kind), "reason": w.Stuck}
+		if w.StuckVolume != 0 {
+			f["volume"] = fmt.Sprint(w.StuckVolume)
+		}
+		switch {
 		case w.Stuck == "":
 		case w.Kind == wire.WorkRepair:
 			all = append(all, New(RepairStuck, f))

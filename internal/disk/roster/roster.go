@@ -150,18 +150,12 @@ func (e *Entry) Absence(f Finding) error {
 	case e.Unused && !e.Unmounted(f), f.File != nil && f.File.ID == e.ID, f.File == nil && f.Used:
 		return nil
 	case f.Used:
-		return absence("another disk is at its path")
+		return disk.Absence("another disk is at its path")
 	case e.Unmounted(f):
-		return absence("nothing is mounted at " + e.Mount)
+		return disk.Absence("nothing is mounted at " + e.Mount)
 	}
-	return absence("an empty directory is at its path")
+	return disk.ErrBlank
 }
-
-// absence is a disk.ErrMissing with its reason.
-type absence string
-
-func (a absence) Error() string        { return string(a) }
-func (a absence) Is(target error) bool { return target == disk.ErrMissing }
 
 // MissingStateError says that the directory with the state of `weed server` can't be used.
 type MissingStateError struct {
@@ -201,7 +195,7 @@ func StateDir(found []Finding) (int, error) {
 	}
 	if old := first(func(_ *Entry, f Finding) bool { return f.State }); remembered >= 0 && old >= 0 { // the operator may want that state back
 		return remembered, &MissingStateError{Path: found[remembered].Path, New: true, Given: true,
-			Reason: absence("those files are gone. " + found[old].Path + " has an earlier state: to use it, move its files to " + found[remembered].Path)}
+			Reason: disk.Absence("those files are gone. " + found[old].Path + " has an earlier state: to use it, move its files to " + found[remembered].Path)}
 	}
 	if remembered >= 0 { // the operator has moved the files away, to begin again
 		return remembered, nil
@@ -210,13 +204,13 @@ func StateDir(found []Finding) (int, error) {
 	for i, p := range places {
 		switch {
 		case p.Replaced != nil && p.Replaced.State:
-			return i, &MissingStateError{Path: found[i].Path, Reason: absence("it is empty"), New: true, Given: true, Secret: p.Replaced.Secret}
+			return i, &MissingStateError{Path: found[i].Path, Reason: disk.Absence("it is empty"), New: true, Given: true, Secret: p.Replaced.Secret}
 		case p.Entry.State && p.Err != nil:
 			return instead, &MissingStateError{Path: found[i].Path, Reason: p.Err, Given: true, Secret: p.Entry.Secret}
 		}
 	}
 	if i := slices.IndexFunc(r.Disks, func(e *Entry) bool { return e.State }); i >= 0 {
-		return instead, &MissingStateError{Path: r.Disks[i].Path, Reason: absence("it is not in -dir"), Secret: r.Disks[i].Secret}
+		return instead, &MissingStateError{Path: r.Disks[i].Path, Reason: disk.Absence("it is not in -dir"), Secret: r.Disks[i].Secret}
 	}
 	// Earlier releases keep no list, and have the state in the first directory.
 	othersServed := slices.ContainsFunc(found[1:], func(f Finding) bool { return f.Server != "" })
@@ -224,7 +218,7 @@ func StateDir(found []Finding) (int, error) {
 	case places[0].Err != nil && !places[0].Entry.Forgotten && othersServed:
 		return instead, &MissingStateError{Path: found[0].Path, Reason: places[0].Err, Given: true, Secret: true} // it may have been
 	case r.Revision == 0 && !found[0].Used && othersServed:
-		return 0, &MissingStateError{Path: found[0].Path, Reason: absence("it is empty"), New: true, Given: true}
+		return 0, &MissingStateError{Path: found[0].Path, Reason: disk.Absence("it is empty"), New: true, Given: true}
 	}
 	return max(instead, 0), nil
 }

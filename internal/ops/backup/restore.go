@@ -97,8 +97,11 @@ func (s *Source) openLog(ctx context.Context, v *repo.Volume, p blob.Placement, 
 
 // beginLoad gives an empty store the id of a saved one, and pauses its events, its lifecycle rules and its links with other sites.
 func (s *Source) beginLoad(ctx context.Context, names *repo.Names, into raw.Store) error {
-	_, err := into.Raw(ctx, raw.Request{Op: raw.Load, Name: s.name(), LastID: names.LastID,
-		Settings: map[string]string{raw.SettingID: names.ID, paused.Setting: "restored from the backup of " + s.name(), raw.SettingLife: rand.Text()}})
+	settings := map[string]string{raw.SettingID: names.ID, paused.Setting: "restored from the backup of " + s.name(), raw.SettingLife: rand.Text()}
+	if !s.Point.Complete || s.Point.HasLoss() { // the new masters have never known the volumes that the point lacks
+		settings[raw.SettingUnchecked] = "1"
+	}
+	_, err := into.Raw(ctx, raw.Request{Op: raw.Load, Name: s.name(), LastID: names.LastID, Settings: settings})
 	return err
 }
 
@@ -109,12 +112,13 @@ func (s *Source) load(ctx context.Context, names *repo.Names, into raw.Store, wa
 		return err
 	}
 	l := loader{into: into, request: raw.Request{Op: raw.Load, Name: s.name()}, meter: s.Begin("names", -1)}
+	ownSettings := []string{raw.SettingID, raw.SettingCluster, raw.SettingLife, raw.SettingUnchecked, paused.Setting}
 	// The store may be running. Its workers must not see a bucket before its rows, or a reservation before its used ids.
 	var last repo.Spool
 	defer last.Close()
 	for err == nil && rows.NextLive() {
 		switch row := rows.Row; {
-		case !wanted(row.Table), row.Table == kv.Settings && slices.Contains([]string{raw.SettingID, raw.SettingCluster, raw.SettingLife, paused.Setting}, row.Key):
+		case !wanted(row.Table), row.Table == kv.Settings && slices.Contains(ownSettings, row.Key):
 		case row.Table == kv.Buckets, row.Table == kv.Claims:
 			err = last.Add(kv.Write{Table: row.Table, Key: row.Key, Value: bytes.Clone(row.Value)})
 		default:

@@ -429,6 +429,7 @@ func TestBackupAfterAccidents(t *testing.T) {
 		})
 		wantAnswer(t, testcluster.Do(http.MethodGet, "http://"+twin.volume+"/"+fid, ""), http.StatusOK, noise(3<<20+i))
 	}
+	awaitText(t, "the restored store checks itself", twin.Log, "the metadata was verified")
 	flipByte(t, filepath.Join(m.dir, id+".dat"), 1000)
 	p.want(0, "is saved", backUpAll, server)
 }

@@ -19,9 +19,11 @@ import (
 	"time"
 
 	"weed/internal/test/cassandratest"
+	"weed/internal/test/pgtest"
 	"weed/internal/test/redistest"
 	"weed/internal/test/seeded"
 	"weed/internal/test/testcluster"
+	"weed/internal/wire"
 )
 
 // sharedStore is a real server that keeps one tree for several filers.
@@ -437,22 +439,32 @@ func (s *shared) removeAll() {
 
 func TestTrialDoesNotTakeADatabaseInUse(t *testing.T) {
 	t.Parallel()
-	database, home, trial := "-redis.server="+redistest.Start(t).Addr(), testcluster.New(t), testcluster.New(t)
+	t.Run("Redis", func(t *testing.T) { handOver(t, "-redis.server="+redistest.Start(t).Addr()) })
+	t.Run("PostgreSQL", func(t *testing.T) { handOver(t, "-postgres="+pgtest.URL(pgtest.Start(t).Addr(), "postgres")) })
+	t.Run("Cassandra", func(t *testing.T) {
+		handOver(t, "-cassandra.server="+cassandratest.Start(t).Addr(), "-cassandra.createSchema")
+	})
+}
+
+// handOver gives a database to an empty store, first while another store uses it.
+func handOver(t *testing.T, database ...string) {
+	t.Parallel()
+	home, trial := testcluster.New(t), testcluster.New(t)
 	home.StartMaster()
 	home.StartVolume()
-	running := home.StartFiler(database)
+	running := home.StartFiler(database...)
 	put := func(f *testcluster.Server) {
 		t.Helper()
 		testcluster.WaitFor(t, "a file is stored", func() error {
-			return testcluster.Do(http.MethodPut, f.URL("/a"), "text").Want(http.StatusCreated)
+			return testcluster.Do(http.MethodPut, f.URL("/a"), noise(100_000)).Want(http.StatusCreated)
 		})
 	}
 	put(running)
-	trial.StartMaster()
+	m := trial.StartMaster()
 	v, taker := trial.StartVolume(), trial.StartFiler()
 	trial.WaitWritable()
 	taker.Term()
-	taker.Restart(database, "-acceptStore="+storeOf(t, v.Dir))
+	taker.Restart(append(database, "-acceptStore="+storeOf(t, v.Dir))...)
 	testcluster.WaitFor(t, "the trial is refused", func() error {
 		if !strings.Contains(taker.Log(), "still in use by "+running.Addr) {
 			return errors.New(taker.Log())
@@ -465,5 +477,7 @@ func TestTrialDoesNotTakeADatabaseInUse(t *testing.T) {
 	running.Term()
 	taker.Term()
 	taker.Restart()
+	awaitRefusals(t, []string{"-master=" + m.Addr}, "the data of 1 file or object is lost")
 	put(taker)
+	waitForText(t, m, wire.PathStores, `"warnings":[]`)
 }

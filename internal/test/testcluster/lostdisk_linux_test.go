@@ -109,6 +109,7 @@ func TestPeerStartsWithoutItsState(t *testing.T) {
 			d.wantBare()
 			d.backing = t.TempDir()
 			d.mount()
+			awaitText(t, "disk.list", shell("disk.list -json"), `"blank"`)
 			awaitText(t, "disk.replace", shell("disk.replace "+d.dir), "is in service")
 		case 2:
 			awaitText(t, "disk.forget", shell("disk.forget -yes "+d.dir), "is given up")

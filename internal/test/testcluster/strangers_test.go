@@ -258,6 +258,16 @@ func TestNewServerTakesAStoreOverOnlyWhenAsked(t *testing.T) {
 	p.want(1, "a restore needs a new store", "weed restore -from=/mnt/backup -master", "-master="+m.at.Addr)
 }
 
+// No master and no volume server knows of the volumes that were lost.
+func TestMetadataThatHasOutlivedItsVolumesIsNotWell(t *testing.T) {
+	t.Parallel()
+	p, m := oneMachine(t, "-filer.dir="+t.TempDir())
+	id := storeOf(t, m.dir)
+	p.cluster.wipe(m)
+	m.Restart("-acceptStore=" + id)
+	awaitRefusals(t, p.cluster.toolFlags(m), "The last check has found that the data of")
+}
+
 func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 	t.Parallel()
 	p, old := oneMachine(t)

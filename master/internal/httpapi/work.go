@@ -14,7 +14,8 @@ func (h statusRoutes) work(left map[wire.WorkKind]wire.Work, servers []wire.Serv
 		}
 	}
 	for _, kind := range []wire.WorkKind{wire.WorkRepair, wire.WorkDrain, wire.WorkEncoding, wire.WorkVacuum, wire.WorkBalance} {
-		w := wire.Work{Kind: kind, LeftBytes: left[kind].LeftBytes + more[kind], Stuck: left[kind].Stuck, Running: h.Term.Meters[kind].IsRunning(h.Term.Now())}
+		w := wire.Work{Kind: kind, LeftBytes: left[kind].LeftBytes + more[kind], Stuck: left[kind].Stuck, StuckVolume: left[kind].StuckVolume,
+			Running: h.Term.Meters[kind].IsRunning(h.Term.Now())}
 		if kind == wire.WorkRepair && w.Running {
 			w.DoneBytes, w.Filling = h.Term.Meters[kind].Done(), left[kind].Filling
 		}

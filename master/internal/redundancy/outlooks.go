@@ -2,7 +2,6 @@ package redundancy
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -59,7 +58,6 @@ func (c *Controller) Summary() Summary {
 	kinds := [...]wire.WorkKind{wire.WorkRepair, wire.WorkDrain, wire.WorkEncoding}
 	var sums [len(kinds)]struct {
 		wire.Work
-		first    blob.VolumeID
 		advances bool
 	}
 	c.mu.Lock()
@@ -73,8 +71,8 @@ func (c *Controller) Summary() Summary {
 			sum := &sums[slices.Index(kinds[:], b.Kind)]
 			if sum.LeftBytes += b.Bytes; b.Stuck == "" {
 				sum.advances = true
-			} else if sum.first == 0 || u.id <= sum.first {
-				sum.first, sum.Stuck = u.id, fmt.Sprintf("volume %d waits: %s", u.id, b.Stuck)
+			} else if sum.StuckVolume == 0 || uint32(u.id) <= sum.StuckVolume {
+				sum.StuckVolume, sum.Stuck = uint32(u.id), "some data waits: "+b.Stuck
 			}
 		}
 		if s.count(u); u.memory.Transfer.IsOpen() {

@@ -232,3 +232,13 @@ func TestARestoredStoreIsNoSecondStore(t *testing.T) {
 	f.want("accepted", restoring)
 	f.warns(wire.StoreRestoring, wire.StoreDifferent)
 }
+
+func TestUncheckedStoreIsNotWell(t *testing.T) {
+	f, report := begin(t), old
+	report.Unchecked = true
+	f.want("accepted", report)
+	f.warns(wire.StoreUnchecked)
+	report.LostFiles = 2
+	f.want("accepted", report)
+	f.warns(wire.StoreLostFiles)
+}

@@ -46,10 +46,11 @@ func countRedundant(v *state.Volume) int {
 func (c *Controller) review() {
 	var used, unused, shared, single []wire.StoreStatus
 	all := c.list()
-	isShared, lostIn, siteTrouble := map[string]bool{}, map[string]uint64{}, ""
+	isShared, isUnchecked, lostIn, siteTrouble := map[string]bool{}, map[string]bool{}, map[string]uint64{}, ""
 	for _, u := range c.uses {
 		siteTrouble = max(siteTrouble, u.SiteTrouble)
 		isShared[u.ID] = isShared[u.ID] || u.Shared
+		isUnchecked[u.ID] = isUnchecked[u.ID] || u.Unchecked
 		lostIn[u.ID] = max(lostIn[u.ID], u.LostFiles)
 	}
 	for _, s := range all {
@@ -95,6 +96,8 @@ func (c *Controller) review() {
 			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: "1 file or object"})
 		} else if lost > 1 {
 			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: amount.Number(lost) + " files and objects"})
+		} else if isUnchecked[s.ID] && !c.IsRestoring() {
+			warn(warningOf(wire.StoreUnchecked, []wire.StoreStatus{s}))
 		}
 	}
 	c.skipped.note(c.skippedToken(), c.term.Now())

@@ -50,6 +50,7 @@ type bay struct {
 	stuck     atomic.Pointer[string] // why a drain does not advance
 
 	othersCanRead atomic.Bool // as of the latest probe
+	isBlank       atomic.Bool // the latest probe has found disk.ErrBlank
 	sectors       sectorCount
 
 	loading chan loaded // hands the first opening to Manager.Open
@@ -298,7 +299,7 @@ func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 		State: string(status.State), Reason: status.Reason, Mount: entry.Mount, HoldsState: s.holdsState() || entry.State && s.phase.Load() != serving,
 		OldState: entry.OldState && !entry.Forgotten && !s.holdsState(), TotalBytes: d.Usage.TotalBytes, FreeBytes: d.Usage.FreeBytes, Volumes: d.Volumes, Shards: len(s.m.node.Shelf.In(s.path)),
 		Slots: d.MaxVolumes, FreeSlots: d.FreeSlots, SharedDevice: s.m.cfg.SharedDevice, Spins: disk.Spins(entry.Mount), BadSectors: s.badSectors(),
-		Drives: entry.Drives, WithheldBytes: d.Usage.WithheldBytes}
+		Drives: entry.Drives, WithheldBytes: d.Usage.WithheldBytes, Blank: s.isBlank.Load()}
 	s.watch.NoteSpins(out.Spins)
 	if files := s.fs.Load(); d.Usage.TotalBytes > 0 {
 		out.FileSystem = files.Mount.Device

@@ -234,7 +234,7 @@ func (s *bay) replace(force bool) error {
 	switch {
 	case s.phase.Load() == serving && !same && found.Err == nil && !found.Used: // the next probe would notice
 		s.mu.Lock()
-		s.cripple(disk.Status{State: disk.Missing, Reason: "an empty directory is at its path"})
+		s.cripple(disk.Status{State: disk.Missing, Reason: disk.ErrBlank.Error()})
 		s.mu.Unlock()
 	case s.phase.Load() == serving:
 		return refusef("%s is in service: run disk.drain, mount the new disk, and repeat this command", s.path)

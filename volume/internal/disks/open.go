@@ -250,6 +250,7 @@ func (s *bay) admit(l loaded) error {
 // probe is the probe of the watch.
 func (s *bay) probe(depth disk.Depth) error {
 	err := s.examine(depth)
+	s.isBlank.Store(errors.Is(err, disk.ErrBlank))
 	status := disk.Status{State: disk.ProbeState(err)}
 	if status.State != disk.OK {
 		status.Reason = err.Error()

@@ -81,5 +81,8 @@ const (
 // loss, so the metadata store remembers it. Earlier releases ignore the setting.
 const SettingLost = "lost"
 
+// SettingUnchecked is "1" while the metadata may name chunks whose loss no master knows of. A complete check sets it to "0".
+const SettingUnchecked = "unchecked"
+
 // SettingLife is a random text that each restore replaces. Links with other sites remember it, and rest when it has changed.
 const SettingLife = "life"
