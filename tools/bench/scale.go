@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// scaleParts need up to 40 GB of disk and an hour, so they run only if -only names them.
+// scaleParts need up to 40 GB of disk and a quarter of an hour, so they run only if -only names them.
 var scaleParts = []part{
 	asRoot("scale-names", isolatedBench.scaleNames),
 	asRoot("scale-upkeep", isolatedBench.scaleUpkeep),
