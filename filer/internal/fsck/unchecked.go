@@ -30,6 +30,12 @@ func (v *Run) rememberChecked(ctx context.Context, mark store.Version) error {
 	return err
 }
 
+// A server may return after days, and its files must not count as lost for as long again. So a pause grows only to the larger of these bounds.
+const (
+	longestPause   = time.Hour
+	longestInRests = 16 // see restShare
+)
+
 // A recheckSchedule doubles the pause between the automatic runs for one mark, because a real loss lasts until an operator acts.
 type recheckSchedule struct {
 	mark  store.Version
@@ -55,7 +61,7 @@ func (r *recheckSchedule) isDue(ctx context.Context, s store.Store) bool {
 // postpone follows each automatic run. A run for another reason does not double the pause.
 func (r *recheckSchedule) postpone(least time.Duration) {
 	if now := time.Now(); r.mark != 0 && !now.Before(r.next) {
-		r.pause = max(2*r.pause, least)
+		r.pause = min(max(2*r.pause, least), max(longestPause, longestInRests*least))
 		r.next = now.Add(r.pause)
 	}
 }

@@ -71,5 +71,11 @@ func TestRechecksBecomeRare(t *testing.T) {
 		if want := []int{0, 1, 3, 7, 15, 20, 21}; !slices.Equal(runs, want) {
 			t.Errorf("runs in the seconds %v, want %v", runs, want)
 		}
+		for hour := range 20 {
+			if time.Sleep(time.Hour); !schedule.isDue(t.Context(), s) {
+				t.Fatalf("no run in hour %d", hour)
+			}
+			schedule.postpone(time.Second)
+		}
 	})
 }

@@ -118,7 +118,7 @@ func (c *coded) tend() {
 		if standing != intact {
 			where = append(where, at.Address)
 		}
-		if standing == lost {
+		if standing == lost && c.count(lost) <= c.code.Scheme.Parity { // data beyond repair must not keep its new uploads out
 			c.reserveFor(at, c.Servers, int64(c.shardBytes(c.code)))
 		}
 	}

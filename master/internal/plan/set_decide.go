@@ -198,7 +198,7 @@ func (d *setDecision) sources(without *topology.Column) (all []wire.ColumnSource
 // replace rebuilds or moves a column, if that is due. It returns true if the column has a place, so that the set has to be closed.
 func (d *setDecision) replace(position int) bool {
 	holder, c, b := d.holder(position), d.condition(position), Backlog{Kind: wire.WorkRepair, Bytes: uint64(d.ColumnBytes())}
-	if c == lost {
+	if c == lost && d.count(func(i int) bool { return d.condition(i) == lost }) <= d.Set.Scheme.Parity { // or no repair will follow
 		d.reserveFor(holder, d.Servers, d.ColumnBytes())
 	}
 	// A move begins only while no other column is being replaced.

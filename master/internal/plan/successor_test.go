@@ -71,3 +71,18 @@ func TestBetterSchemeDoesNotCountOnSpaceThatIsTaken(t *testing.T) {
 		t.Error("the volume gives its shards up")
 	}
 }
+
+func TestOnlyAPossibleRepairReservesSpace(t *testing.T) {
+	for _, beyond := range []int{0, 1} {
+		f := codedFacts()
+		f.Shards = f.Shards[f.Volume.Coding().Code.Scheme.Parity+beyond:]
+		if owed := Decide(f).Owed; (len(owed) == 0) != (beyond > 0) {
+			t.Errorf("with %d shards, %v is owed", len(f.Shards), owed)
+		}
+		set := closedSet(5)
+		set.Reports = set.Reports[set.Set.Scheme.Parity+beyond:]
+		if owed := DecideSet(set).Owed; (len(owed) == 0) != (beyond > 0) {
+			t.Errorf("with %d columns, %v is owed", len(set.Reports), owed)
+		}
+	}
+}
