@@ -125,7 +125,8 @@ var ErrOnlyS3 = errors.New("this S3 gateway serves no files on its port: it runs
 func (c *Client) CheckGateway(ctx context.Context) error {
 	_, err := c.Rules(ctx) // to S3 its path is in a bucket with an invalid name
 	var refused *client.StatusError
-	if errors.As(err, &refused) && refused.Message == http.StatusText(refused.Status) { // the error was not JSON
+	// The error was not JSON. But a gateway that is closed responds so to every request.
+	if errors.As(err, &refused) && refused.Message == http.StatusText(refused.Status) && refused.Status != http.StatusServiceUnavailable {
 		return ErrOnlyS3
 	}
 	return err

@@ -281,6 +281,9 @@ func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 	m.Restart("-filer.dir=" + filepath.Join(old.dir, "filer"))
 	out := awaitRefusals(t, c.toolFlags(m), storeOf(t, old.dir), "-acceptStore="+storeOf(t, m.dir))
 	waitForText(t, &testcluster.Server{Addr: m.s3}, "/readyz", "another store")
+	if printed, code := weed(t, append([]string{"check"}, c.toolFlags(m)...)...); code == 0 || strings.Contains(printed, "older release") {
+		t.Errorf("the check of a refused server has exit code %d:\n%s", code, printed)
+	}
 	wantAnswer(t, s3Do(m.s3, http.MethodPut, "/photos/small", "needs no master"), http.StatusServiceUnavailable, "")
 	wantAnswer(t, s3Do(m.s3, http.MethodDelete, "/photos/large", ""), http.StatusServiceUnavailable, "")
 	wantAnswer(t, testcluster.Do(http.MethodPut, "http://"+m.filerAt+"/a", "text", s3Login), http.StatusServiceUnavailable, "another store")

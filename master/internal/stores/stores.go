@@ -98,6 +98,7 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 		c.record(r, known)
 		verdict.Locked, verdict.Skipped = c.release(r), c.skipped.order(r, now)
 	}
+	wasUnchecked := c.uses[who].Unchecked
 	if delete(c.uses, who); !r.Leaves && verdict.Replaces == nil && len(c.uses) < maxUsers {
 		c.uses[who] = u
 	}
@@ -106,6 +107,9 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	}
 	if r.Restoring != c.restoring.Load() {
 		c.noteRestoring()
+	}
+	if c.uses[who].Unchecked && !wasUnchecked { // or status would be well until the next heartbeat interval
+		c.review()
 	}
 	return verdict
 }

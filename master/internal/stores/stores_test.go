@@ -237,8 +237,22 @@ func TestUncheckedStoreIsNotWell(t *testing.T) {
 	f, report := begin(t), old
 	report.Unchecked = true
 	f.want("accepted", report)
-	f.warns(wire.StoreUnchecked)
+	if now := f.Warnings(); len(now) != 1 || now[0].Kind != wire.StoreUnchecked {
+		t.Errorf("just after the report, the warnings are %v", now)
+	}
 	report.LostFiles = 2
 	f.want("accepted", report)
 	f.warns(wire.StoreLostFiles)
+}
+
+func TestRefusalEndsWhenTheMastersTakeThatStoreOver(t *testing.T) {
+	f, appeal := begin(t), wire.Appeal{Store: 7, Server: "b:1", Metadata: true}
+	if verdict, err := f.Strangers.Appeal(&appeal); verdict.Refusal == "" || len(f.Strangers.warnings()) != 1 {
+		t.Fatalf("%+v: %v", verdict, err)
+	}
+	appeal.Server, appeal.Metadata = "c:1", false
+	if verdict, err := f.Strangers.Appeal(&appeal); verdict.Store != appeal.Store {
+		t.Fatalf("%+v: %v", verdict, err)
+	}
+	f.warns()
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/problems"
 	"weed/internal/wire"
 	"weed/master/internal/node"
@@ -28,6 +29,7 @@ type Strangers struct {
 type refusedServer struct {
 	warning wire.StoreWarning
 	heard   time.Time
+	store   clusterid.Line
 }
 
 // A standing is what a decision on an appeal has to know of the masters.
@@ -113,18 +115,20 @@ func (s *Strangers) note(a *wire.Appeal, now standing) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, isListed := s.refused[a.Server]; isListed || len(s.refused) < maxStrangers {
-		s.refused[a.Server] = refusedServer{w, s.term.Now()}
+		s.refused[a.Server] = refusedServer{w, s.term.Now(), a.Store}
 	}
 	p := problems.OfStoreWarning(w)
 	return p.What + " " + p.Advice()
 }
 
-// warnings returns a warning for each server that was refused lately.
+// warnings returns a warning for each server that was refused lately, unless the masters have taken its store over since.
 func (s *Strangers) warnings() (all []wire.StoreWarning) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	lasts := max(silence, term.SilentPulses*s.term.Cfg.Pulse)
-	maps.DeleteFunc(s.refused, func(_ string, r refusedServer) bool { return s.term.Now().Sub(r.heard) >= lasts })
+	maps.DeleteFunc(s.refused, func(_ string, r refusedServer) bool {
+		return s.term.Now().Sub(r.heard) >= lasts || !s.term.Lineage.IsStranger(r.store)
+	})
 	for _, server := range slices.Sorted(maps.Keys(s.refused)) {
 		all = append(all, s.refused[server].warning)
 	}
