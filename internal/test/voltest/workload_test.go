@@ -224,6 +224,9 @@ func (m *moment) look(addrs []string, change func(*site) error) (copied map[uint
 // same returns what all copies have.
 func (s *site) same(l *ledger) (map[uint64]uint32, error) {
 	all, err := s.list()
+	if err != nil { // a copy that has not responded would seem to have lost all blobs
+		return nil, err
+	}
 	for i, copied := range all {
 		if e := l.check(copied); e != nil {
 			err = errors.Join(err, fmt.Errorf("copy %d: %w", i, e))
