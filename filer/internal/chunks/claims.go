@@ -333,8 +333,8 @@ func (c *claims) giveUpAll(idleSince time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.DeleteFunc(c.paused, func(_ Placement, until time.Time) bool { return time.Since(until) > time.Minute })
-	for _, n := range c.open {
-		if !n.touched.After(idleSince) {
+	for at, n := range c.open {
+		for ; n != nil && !n.touched.After(idleSince); n = c.open[at] { // its spare takes its place
 			c.closeLocked(n)
 		}
 	}
@@ -377,14 +377,15 @@ func (c *claims) renew(ctx context.Context) {
 		}
 		now := c.now()
 		err := c.store.RenewClaims(ctx, c.owner, c.clock.Trusted(now).Add(c.lifetime))
-		if err == nil {
-			renewed = now
-		}
 		if ctx.Err() == nil {
 			stuck.Note(err)
 		}
-		if c.now().Sub(renewed) > c.lifetime/5*4 { // other filers may have released the claims
+		// Other filers may have released the claims. A renewal succeeds even then, so it counts only after this check.
+		if c.now().Sub(renewed) > c.lifetime/5*4 {
 			c.giveUpAll(c.now())
+		}
+		if err == nil {
+			renewed = now
 		}
 		c.giveUpAll(c.now().Add(-claimIdle))
 	}
