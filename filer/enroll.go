@@ -115,6 +115,7 @@ type storeReporter struct {
 	addresses []string // of the masters
 	stranger  string   // the refusal that was logged
 	contact   contact
+	lacksMark bool // the store has new masters, and could not be marked as unchecked
 
 	expires  bool      // see wire.ClockReport
 	searched time.Time // when expires was found out
@@ -225,7 +226,7 @@ func (r *storeReporter) look(ctx context.Context) error {
 	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty && !r.report.Restoring
 	mark, markErr := fsck.Unchecked(ctx, r.store)
 	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil && markErr == nil { // otherwise the last count stays
-		r.report.LostFiles, r.report.Stripes, r.report.Unchecked = lost, stripes, mark != 0
+		r.report.LostFiles, r.report.Stripes, r.report.Unchecked = lost, stripes, mark != 0 || r.lacksMark
 	}
 	if reason, err := paused.Reason(ctx, r.store); err == nil {
 		r.report.Paused = reason != ""
@@ -324,7 +325,9 @@ func (r *storeReporter) send(ctx context.Context) error {
 	if verdict.Skipped != 0 {
 		err = fsck.NoteSkipped(ctx, r.store, verdict.Skipped)
 	}
-	return errors.Join(err, r.identity.NoteHeir(ctx, verdict.OwnLine), r.identity.Join(ctx, verdict.Cluster))
+	markErr := r.identity.NoteHeir(ctx, verdict.OwnLine)
+	r.lacksMark = markErr != nil
+	return errors.Join(err, markErr, r.identity.Join(ctx, verdict.Cluster))
 }
 
 // succeed prepares an empty store to take the place of a lost store, and lets the next report force that.

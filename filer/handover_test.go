@@ -1,6 +1,7 @@
 package filer
 
 import (
+	"context"
 	"encoding/json"
 	"log/slog"
 	"net/http"
@@ -207,4 +208,21 @@ func TestNewMastersAskForOneCheck(t *testing.T) {
 	d.heir.Store(0)
 	start(trialStore, trialStore, true)
 	start(trialStore, trialStore, false)
+}
+
+type fullDatabase struct{ store.Store }
+
+func (fullDatabase) SetSetting(context.Context, string, store.Version, []byte) (store.Version, error) {
+	return 0, store.ErrDiskFull
+}
+
+func TestMetadataThatTakesNoMarkIsUnchecked(t *testing.T) {
+	d := newSharedDatabase(t)
+	_ = d.run(1, d.server(realStore, 0))
+	d.store = fullDatabase{d.store}
+	d.heir.Store(7)
+	r := d.server(realStore, 0)
+	if err := d.run(3, r); !r.report.Unchecked {
+		t.Errorf("the report is %+v: %v", r.report, err)
+	}
 }
