@@ -86,3 +86,17 @@ func TestOnlyAPossibleRepairReservesSpace(t *testing.T) {
 		}
 	}
 }
+
+func TestShardBorrowsNoSpaceFromARepair(t *testing.T) {
+	f := provisionalFacts(t)
+	wider, _ := f.betterScheme(&f.Volume.Erasure.Code)
+	for _, s := range f.Servers[3:] {
+		s.Free.Spare = 0
+	}
+	for left, fits := range map[int64]bool{0: false, f.nextShardBytes(wider): true} {
+		claimOtherDisks(f, func(free space.Free) space.Claim { return space.Claim{Owed: free.Work - left} })
+		if _, err := f.holdersFor(wider, true); mayFit(err) != fits {
+			t.Errorf("with %d bytes beside the repair: %v", left, err)
+		}
+	}
+}
