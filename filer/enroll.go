@@ -325,7 +325,7 @@ func (r *storeReporter) send(ctx context.Context) error {
 	if verdict.Skipped != 0 {
 		err = fsck.NoteSkipped(ctx, r.store, verdict.Skipped)
 	}
-	markErr := r.identity.NoteHeir(ctx, verdict.OwnLine)
+	markErr := r.identity.NoteHeir(ctx, verdict.Heir)
 	r.lacksMark = markErr != nil
 	return errors.Join(err, markErr, r.identity.Join(ctx, verdict.Cluster))
 }

@@ -30,7 +30,7 @@ type sharedDatabase struct {
 	now   time.Time
 
 	mastersAway atomic.Bool
-	heir        atomic.Uint64 // see wire.StoreVerdict.OwnLine
+	heir        atomic.Uint64 // the line of wire.StoreVerdict.Heir
 }
 
 func newSharedDatabase(t *testing.T) *sharedDatabase {
@@ -69,7 +69,7 @@ func (d *sharedDatabase) server(line, wanted clusterid.Line) *storeReporter {
 			w.WriteHeader(http.StatusMisdirectedRequest)
 			return
 		}
-		_ = json.NewEncoder(w).Encode(wire.StoreVerdict{Cluster: line.Cluster().String(), OwnLine: clusterid.Line(d.heir.Load())})
+		_ = json.NewEncoder(w).Encode(wire.StoreVerdict{Cluster: line.Cluster().String(), Heir: clusterid.Line(d.heir.Load()).Cluster().String()})
 	}))
 	d.t.Cleanup(master.Close)
 	pin, addresses := &clusterid.Pin{Wanted: wanted}, []string{master.Listener.Addr().String()}
@@ -205,9 +205,20 @@ func TestNewMastersAskForOneCheck(t *testing.T) {
 		start(realStore, 0, true)
 		start(realStore, 0, false)
 	}
+	d.wantMark(raw.UncheckedKeys)
 	d.heir.Store(0)
 	start(trialStore, trialStore, true)
 	start(trialStore, trialStore, false)
+	d.heir.Store(9) // before the check of the handover has ended
+	start(trialStore, 0, true)
+	d.wantMark(raw.UncheckedCookies)
+}
+
+func (d *sharedDatabase) wantMark(want string) {
+	d.t.Helper()
+	if mark, _, err := d.store.Setting(d.t.Context(), raw.SettingUnchecked); string(mark) != want {
+		d.t.Errorf("the mark is %q, want %q: %v", mark, want, err)
+	}
 }
 
 type fullDatabase struct{ store.Store }

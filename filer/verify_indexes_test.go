@@ -9,6 +9,7 @@ import (
 	"weed/filer/internal/fakecluster"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/meta/kv/raw"
 )
 
 func TestVerifyAsksIndexes(t *testing.T) {
@@ -67,6 +68,21 @@ func TestIndexesCountUnusedBlobs(t *testing.T) {
 	x.plant("1,ff0000000001", time.Now().Add(-time.Hour))
 	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Indexes = 9 })
 	if r, _ := x.verify("indexes=true"); r.Unused != 1 || r.Blobs != 2 || r.Leaks > 0 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestCheckAfterAHandoverComparesCookies(t *testing.T) {
+	x := start(t)
+	x.want(201, "PUT", "/file", "text")
+	fid, _ := blob.ParseFileID(x.entry("/file").Chunks[0].FID)
+	x.cluster.Each(func(v *fakecluster.VolumeServer) { v.Indexes = 9; delete(v.Blobs, fid) })
+	fid.Cookie++
+	x.plant(fid.String(), time.Now())
+	if _, err := x.store.SetSetting(t.Context(), raw.SettingUnchecked, 0, []byte(raw.UncheckedCookies)); err != nil {
+		t.Fatal(err)
+	}
+	if r, _ := x.verify("indexes=true"); r.Dangling != 1 {
 		t.Errorf("%+v", r)
 	}
 }

@@ -88,6 +88,8 @@ func (f *FormerStore) Is(r *StoreRecord) bool {
 
 // A StoreVerdict is the response to a StoreReport. The store is accepted unless Pending or Replaces is set.
 type StoreVerdict struct {
+	// Heir is the own cluster id of masters that were recovered, or have taken over a store. They may not know of all its volumes.
+	Heir string `json:"heir,omitempty"`
 	// OwnLine is set by masters that have taken over a store. Cluster is then an id of that store, and metadata with OwnLine changes to it.
 	OwnLine  clusterid.Line `json:"ownLine,omitempty"`
 	Cluster  string         `json:"cluster"`

@@ -12,6 +12,7 @@ import (
 	"weed/filer/codec"
 	"weed/filer/internal/tree"
 	"weed/internal/blob"
+	"weed/internal/meta/kv/raw"
 	"weed/internal/wire"
 )
 
@@ -159,6 +160,9 @@ func (v *Run) chooseIndexes(ctx context.Context, volumes []client.Volume) error 
 		return nil
 	}
 	if lost, _, err := LostFiles(ctx, v.checker.Store); err != nil || lost > 0 {
+		return err
+	}
+	if mark, _, err := v.checker.Store.Setting(ctx, raw.SettingUnchecked); err != nil || string(mark) == raw.UncheckedCookies {
 		return err
 	}
 	v.indexes = indexes{client: v.checker.Client, servers: map[blob.VolumeID]string{}}

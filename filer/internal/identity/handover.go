@@ -87,7 +87,7 @@ func (i *Identity) Take(ctx context.Context, to clusterid.Line, alone bool) erro
 	case h.version != t.announced: // another announcement may have replaced an objection
 		t.announced, t.since = h.version, i.now()
 	case alone || waited >= objectionTime:
-		if err := i.markUnchecked(ctx); err != nil {
+		if err := i.markUnchecked(ctx, raw.UncheckedCookies); err != nil {
 			return err
 		}
 		_, err = i.store.SetSetting(ctx, raw.SettingCluster, i.version, []byte(to.Cluster().String()))

@@ -5,25 +5,27 @@ import (
 	"errors"
 
 	"weed/filer/store"
-	"weed/internal/cluster/clusterid"
 	"weed/internal/meta/kv/raw"
 )
 
-// heirSetting has the own store id of the masters that have last taken the store over.
+// heirSetting has the wire.StoreVerdict.Heir that has last caused a check.
 const heirSetting = "heir"
 
 // markUnchecked asks for a check of the metadata. It also rewrites a mark that is there, because a running check has begun too early.
-func (i *Identity) markUnchecked(ctx context.Context) error {
-	_, version, err := i.store.Setting(ctx, raw.SettingUnchecked)
+func (i *Identity) markUnchecked(ctx context.Context, mark string) error {
+	before, version, err := i.store.Setting(ctx, raw.SettingUnchecked)
+	if string(before) == raw.UncheckedCookies {
+		mark = raw.UncheckedCookies
+	}
 	if err == nil {
-		_, err = i.store.SetSetting(ctx, raw.SettingUnchecked, version, []byte("1"))
+		_, err = i.store.SetSetting(ctx, raw.SettingUnchecked, version, []byte(mark))
 	}
 	return err
 }
 
-// NoteHeir asks for one check after masters without records have taken the store over. heir is wire.StoreVerdict.OwnLine. It follows a Look.
-func (i *Identity) NoteHeir(ctx context.Context, heir clusterid.Line) error {
-	if heir == 0 || heir == i.heir {
+// NoteHeir asks for one check after the masters have lost records. heir is wire.StoreVerdict.Heir. It follows a Look.
+func (i *Identity) NoteHeir(ctx context.Context, heir string) error {
+	if heir == "" || heir == i.heir {
 		return nil
 	}
 	if i.status.Empty { // it names no chunk, and a restore needs it without these settings
@@ -31,9 +33,9 @@ func (i *Identity) NoteHeir(ctx context.Context, heir clusterid.Line) error {
 		return nil
 	}
 	known, version, err := i.store.Setting(ctx, heirSetting)
-	if err == nil && string(known) != heir.String() {
-		if err = i.markUnchecked(ctx); err == nil {
-			_, err = i.store.SetSetting(ctx, heirSetting, version, []byte(heir.String()))
+	if err == nil && string(known) != heir {
+		if err = i.markUnchecked(ctx, raw.UncheckedKeys); err == nil {
+			_, err = i.store.SetSetting(ctx, heirSetting, version, []byte(heir))
 		}
 	}
 	if err == nil {

@@ -99,7 +99,7 @@ func (s *Source) openLog(ctx context.Context, v *repo.Volume, p blob.Placement, 
 func (s *Source) beginLoad(ctx context.Context, names *repo.Names, into raw.Store) error {
 	settings := map[string]string{raw.SettingID: names.ID, paused.Setting: "restored from the backup of " + s.name(), raw.SettingLife: rand.Text()}
 	if !s.Point.Complete || s.Point.HasLoss() { // the new masters have never known the volumes that the point lacks
-		settings[raw.SettingUnchecked] = "1"
+		settings[raw.SettingUnchecked] = raw.UncheckedKeys
 	}
 	_, err := into.Raw(ctx, raw.Request{Op: raw.Load, Name: s.name(), LastID: names.LastID, Settings: settings})
 	return err

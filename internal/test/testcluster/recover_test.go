@@ -3,8 +3,11 @@
 package testcluster_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -181,4 +184,36 @@ func TestRecoverWithoutMetadata(t *testing.T) {
 	}
 	survivor.Restart()
 	c.WaitLeader(survivor)
+}
+
+// The surviving master was behind. It has never heard of a volume server that is lost with the other masters.
+func TestRecoveredMastersFindUnknownLosses(t *testing.T) {
+	t.Parallel()
+	c, older := testcluster.New(t), filepath.Join(t.TempDir(), "older")
+	master := c.StartMaster("-repairDelay=2s")
+	filer := c.StartFiler()
+	master.Term()
+	if err := os.CopyFS(older, os.DirFS(master.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	master.Restart()
+	lost := c.StartVolume()
+	testcluster.WaitFor(t, "a file is stored", func() error {
+		return testcluster.Do(http.MethodPut, filer.URL("/file"), strings.Repeat("x", 1<<20)).Want(http.StatusCreated)
+	})
+	master.Kill()
+	lost.Kill()
+	if err := errors.Join(os.RemoveAll(master.Dir), os.Rename(older, master.Dir)); err != nil {
+		t.Fatal(err)
+	}
+	must(t, "master.recover", "-yes", "-mdir="+master.Dir)
+	master.Restart()
+	c.StartVolume()
+	waitAssigns(t, master)
+	testcluster.WaitFor(t, "status reports the loss", func() error {
+		if out, code := weed(t, "status", "-master="+master.Addr); code != 2 || !strings.Contains(out, "the data of 1 file") {
+			return fmt.Errorf("exit code %d: %s", code, out)
+		}
+		return nil
+	})
 }

@@ -84,6 +84,9 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	if inherited := c.term.Lineage.Inherited(); inherited != 0 { // older filers write Cluster into the metadata, as its pin
 		verdict.Cluster, verdict.OwnLine = inherited.Cluster().String(), c.term.ClusterID().Line()
 	}
+	if own := c.term.ClusterID(); verdict.OwnLine != 0 || own.Generation() > 0 {
+		verdict.Heir = own.String()
+	}
 	who, now, known := user{r.ID, r.Server}, c.term.Now(), c.book.known()
 	u := use{StoreReport: *r, heard: now}
 	if r.Applies && !r.Forced && indexOf(known, r.ID) < 0 {

@@ -81,8 +81,14 @@ const (
 // loss, so the metadata store remembers it. Earlier releases ignore the setting.
 const SettingLost = "lost"
 
-// SettingUnchecked is "1" while the metadata may name chunks whose loss no master knows of. A complete check sets it to "0".
+// SettingUnchecked has a mark while the metadata may name chunks whose loss no master knows of. A complete check sets it to "0".
 const SettingUnchecked = "unchecked"
+
+// The marks of SettingUnchecked.
+const (
+	UncheckedKeys    = "1" // chunks may be missing
+	UncheckedCookies = "2" // besides, the blobs of another store may have their keys, which no index can tell
+)
 
 // SettingLife is a random text that each restore replaces. Links with other sites remember it, and rest when it has changed.
 const SettingLife = "life"
