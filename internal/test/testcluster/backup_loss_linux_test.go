@@ -195,7 +195,7 @@ func TestAnInterruptedRestoreClosesTheStore(t *testing.T) {
 func TestRestoreAPartOfAnIncompletePoint(t *testing.T) {
 	t.Parallel()
 	s, saved := newStripedStore(t, 1, 0), t.TempDir()
-	s.start(s.m, 3, "-survive=1", "-secretFile="+s.secret)
+	s.start(s.m, 3, "-survive=1", "-secretFile="+s.secret, "-master.garbageThreshold=1") // the first point needs the deleted chunk
 	s.open()
 	s.await(http.MethodPut, "?versioning", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>")
 	first := s.await(http.MethodPut, "/k", "first").Header.Get("X-Amz-Version-Id")
