@@ -37,8 +37,9 @@ type shellServers struct {
 	mastersNamed             bool
 	local                    local.Store // zero unless the store was found on this machine
 
-	found    *filer.Client
-	noMaster atomic.Bool // none has responded to the last search
+	found         *filer.Client
+	noMaster      atomic.Bool // none has responded to the last search
+	isListRefused atomic.Bool // the key may not see the servers, so the defaults are all that the shell has
 }
 
 // withShell calls do with the configuration of a shell for some masters.
@@ -69,6 +70,7 @@ func (s *shellServers) overview(ctx context.Context) *wire.Overview {
 	defer cancel()
 	o, err := s.masters.Overview(ctx)
 	s.noMaster.Store(errors.As(err, new(*client.NoMasterError)))
+	s.isListRefused.Store(errors.Is(err, client.ErrForbidden))
 	return &o
 }
 
@@ -104,11 +106,24 @@ func (s *shellServers) findGateway(ctx context.Context) string {
 	if s.gatewayNamed {
 		return s.gateway
 	}
-	running := s.overview(ctx).Running(wire.RoleGateway)
+	o := s.overview(ctx)
 	if s.missesNamedMasters() {
 		return ""
 	}
-	return choose(ctx, running, s.gateway)
+	return s.chooseOf(ctx, o, wire.RoleGateway, s.gateway)
+}
+
+// chooseOf is choose for the servers of a role. With -master, the default address counts only if the store uses its port, or has the
+// default address of the masters. Otherwise a command for a trial would reach the real store whenever the trial's server is not listed.
+func (s *shellServers) chooseOf(ctx context.Context, o *wire.Overview, role, usual string) string {
+	running := o.Running(role)
+	_, port, _ := net.SplitHostPort(usual)
+	isPlausible := slices.ContainsFunc(running, func(address string) bool { return strings.HasSuffix(address, ":"+port) }) ||
+		slices.ContainsFunc(s.known.Masters, func(address string) bool { return isHere(address, cli.DefaultMaster) })
+	if s.mastersNamed && !s.isListRefused.Load() && !isPlausible {
+		usual = ""
+	}
+	return choose(ctx, running, usual)
 }
 
 // missesNamedMasters reports whether the user has chosen a store whose masters do not respond. Another store may run at the default addresses.
@@ -135,7 +150,7 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 		if s.missesNamedMasters() {
 			return nil, errors.New("no master of -master responds, so the store's filer is not known: start the masters, or add -filer=host:port")
 		}
-		if address = choose(ctx, filers, s.filer); address == "" {
+		if address = s.chooseOf(ctx, o, wire.RoleFiler, s.filer); address == "" {
 			return nil, errNoFront
 		}
 		// The store's own gateway is better than a filer that anybody may have announced.

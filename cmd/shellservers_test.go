@@ -46,3 +46,23 @@ func TestShellTakesNoDefaultWhileItsNamedMastersAreDown(t *testing.T) {
 		t.Errorf("the shell takes a server at a default address (%v)", err)
 	}
 }
+
+func TestShellTakesNoDefaultThatItsNamedStoreDoesNotUse(t *testing.T) {
+	other := httptest.NewServer(nil)
+	defer other.Close()
+	usual := other.Listener.Addr().String()
+	s := &shellServers{filer: usual, gateway: usual, mastersNamed: true}
+	s.known.Masters = []string{masterWithFiler(t, "", false)}
+	var err error
+	if s.masters, err = client.New(s.known); err != nil {
+		t.Fatal(err)
+	}
+	defer s.masters.Close()
+	if _, err := s.findFiler(t.Context()); err == nil || s.findGateway(t.Context()) != "" {
+		t.Errorf("the shell takes a server at a default address (%v)", err)
+	}
+	s.known.Masters = []string{"localhost:9333"} // the client keeps the address of the test's master
+	if got := s.findGateway(t.Context()); got != usual {
+		t.Errorf("beside masters at the default address, the gateway is %q", got)
+	}
+}

@@ -174,8 +174,11 @@ func ShownLine(args []string) string {
 	return strings.Join(words, " ")
 }
 
+// DefaultMaster is the address that tools and servers use without -master.
+const DefaultMaster = "localhost:9333"
+
 // MastersFlag adds -master. released is the name that the flag had in this command before, or "".
 func MastersFlag(flags *pflag.FlagSet, list *string, released string) {
-	flags.StringVar(list, "master", "localhost:9333", "A comma `list` of the masters, each as host:port. One master is enough.")
+	flags.StringVar(list, "master", DefaultMaster, "A comma `list` of the masters, each as host:port. One master is enough.")
 	Spelled.Set(flags, "master", released+" master")
 }
