@@ -233,7 +233,8 @@ func (r *storeReport) verdictText() string {
 		return "LOST: the data that is listed above can't be read. Upload it again, or delete it. Once it is deleted, weed restore can bring it back.\n" +
 			"If an old disk with an intact copy comes back first, so does the data. To give up all of it, run: " + r.style.Command("weed disk giveup")
 	case r.Verdict == verdictLost:
-		return "LOST: the data that is listed above can't be read. Upload it again, or delete it. Once it is deleted, weed restore can bring it back."
+		return "LOST: the data that is listed above can't be read. Upload it again, or delete it. Once it is deleted, weed restore can bring it back.\n" +
+			"But if one of your volume servers is not running, first start it and check again."
 	case r.Verdict == verdictIncomplete:
 		return "INCOMPLETE: no loss was found, but not everything could be checked."
 	case r.Verdict == verdictDegraded:

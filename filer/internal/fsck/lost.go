@@ -15,6 +15,9 @@ func LostFiles(ctx context.Context, s store.Store) (uint64, store.Version, error
 
 // rememberLost saves the count of this run. A run that has not seen everything may only raise the count, and ends no warning.
 func (v *Run) rememberLost(ctx context.Context, skipped uint64, unchecked store.Version) {
+	if v.isOutdated(ctx, unchecked) {
+		return
+	}
 	known, version, err := LostFiles(ctx, v.checker.Store)
 	if err == nil && (v.lostFiles > known || v.lostFiles < known && v.result.Failures == 0) {
 		_, err = v.checker.Store.SetSetting(ctx, raw.SettingLost, version, strconv.AppendUint(nil, v.lostFiles, 10))

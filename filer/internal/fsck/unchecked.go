@@ -23,11 +23,21 @@ func Unchecked(ctx context.Context, s store.Store) (store.Version, error) {
 // rememberChecked follows a complete run that has begun with a mark. It fails if the store was marked again since then.
 func (v *Run) rememberChecked(ctx context.Context, mark store.Version) error {
 	// New masters don't know of a volume server that has not started yet. The mark stays, so that a later run corrects the count.
-	if v.isAutomatic && v.lostFiles > 0 {
+	if v.lostFiles > 0 {
 		return nil
 	}
 	_, err := v.checker.Store.SetSetting(ctx, raw.SettingUnchecked, mark, []byte("0"))
 	return err
+}
+
+// isOutdated reports whether another server has found the store complete during this automatic run. The operator may have deleted the lost
+// files meanwhile, and without the mark no later run would correct their count.
+func (v *Run) isOutdated(ctx context.Context, mark store.Version) bool {
+	if !v.isAutomatic || mark == 0 {
+		return false
+	}
+	now, err := Unchecked(ctx, v.checker.Store)
+	return err == nil && now == 0
 }
 
 // A server may return after days, and its files must not count as lost for as long again. So a pause grows only to the larger of these bounds.

@@ -32,7 +32,7 @@ func TestWhichRunRemovesTheMark(t *testing.T) {
 		lost                               uint64
 	}{
 		"all is there":                  {automatic: true},
-		"an operator sees the loss":     {lost: 2},
+		"an operator sees the loss":     {lost: 2, stays: true},
 		"a volume server may be late":   {automatic: true, lost: 2, stays: true},
 		"the run is incomplete":         {fails: true, stays: true},
 		"the masters change in the run": {overtaken: true, stays: true},
@@ -50,6 +50,16 @@ func TestWhichRunRemovesTheMark(t *testing.T) {
 		if now, err := Unchecked(t.Context(), s); (now != 0) != c.stays || lost != c.lost || err != nil {
 			t.Errorf("%s: the mark is %d, and %d files are lost: %v", name, now, lost, err)
 		}
+	}
+}
+
+func TestSlowAutomaticRunBringsNoLossBack(t *testing.T) {
+	s, mark := markedStore(t)
+	checker := &Checker{Store: s, Log: slog.New(slog.DiscardHandler)}
+	(&Run{checker: checker}).rememberLost(t.Context(), 0, mark)
+	(&Run{checker: checker, isAutomatic: true, lostFiles: 2}).rememberLost(t.Context(), 0, mark)
+	if lost, _, err := LostFiles(t.Context(), s); lost != 0 || err != nil {
+		t.Errorf("%d files are lost: %v", lost, err)
 	}
 }
 
