@@ -131,8 +131,16 @@ type StoreRecord struct {
 	Servers   []string           `json:"servers"` // the addresses at which this store was the last one in use
 	Locks     []LockedCollection `json:"locks,omitempty"`
 	Forgotten bool               `json:"forgotten,omitempty"`
+	Findings  StoreFindings      `json:"findings,omitzero"`
 	// Revision is the unix millisecond of the last change, and grows with each change. Of two records of a store, the higher revision wins.
 	Revision int64 `json:"revision"`
+}
+
+// StoreFindings are the last reported results of a store's checks. Masters up to 0.7.0 drop them, and the next report brings them back.
+type StoreFindings struct {
+	LostFiles uint64 `json:"lostFiles,omitempty"` // as in StoreReport
+	Unchecked bool   `json:"unchecked,omitempty"` // as in StoreReport
+	Heir      string `json:"heir,omitempty"`      // the last StoreVerdict.Heir that a server of the store had got before it reported
 }
 
 // StoreRecords are all records of one master.

@@ -30,6 +30,8 @@ type user struct{ store, server string }
 type use struct {
 	wire.StoreReport
 	heard time.Time
+	// hadVerdict says that the server had got a verdict of this term before it made the report.
+	hadVerdict bool
 	// applied is when the server first asked to start. It is zero once the store is accepted.
 	applied time.Time
 }
@@ -80,15 +82,15 @@ func (c *Controller) exchange() {
 func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	verdict := wire.StoreVerdict{Cluster: c.term.ClusterID().String(), Warnings: c.warnings}
+	verdict := wire.StoreVerdict{Cluster: c.term.ClusterID().String(), Heir: c.heir(), Warnings: c.warnings}
 	if inherited := c.term.Lineage.Inherited(); inherited != 0 { // older filers write Cluster into the metadata, as its pin
 		verdict.Cluster, verdict.OwnLine = inherited.Cluster().String(), c.term.ClusterID().Line()
 	}
-	if own := c.term.ClusterID(); verdict.OwnLine != 0 || own.Generation() > 0 {
-		verdict.Heir = own.String()
-	}
 	who, now, known := user{r.ID, r.Server}, c.term.Now(), c.book.known()
 	u := use{StoreReport: *r, heard: now}
+	if _, u.hadVerdict = c.uses[who]; !u.hadVerdict { // only once, because a refused server on another machine may have the same address
+		c.Strangers.forget(r.Server)
+	}
 	if r.Applies && !r.Forced && indexOf(known, r.ID) < 0 {
 		if u.applied = c.uses[who].applied; u.applied.IsZero() {
 			u.applied = now

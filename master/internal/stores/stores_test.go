@@ -254,5 +254,17 @@ func TestRefusalEndsWhenTheMastersTakeThatStoreOver(t *testing.T) {
 	if verdict, err := f.Strangers.Appeal(&appeal); verdict.Store != appeal.Store {
 		t.Fatalf("%+v: %v", verdict, err)
 	}
-	f.warns()
+	f.warns(wire.StoreUnchecked)
+}
+
+func TestRefusalEndsWhenTheServerHasChangedItsStore(t *testing.T) {
+	f, report := begin(t), old
+	report.Server = "b:1"
+	for _, want := range [][]string{nil, {wire.StoreStrangeMetadata}} { // the second appeal is from another machine with that address
+		if verdict, err := f.Strangers.Appeal(&wire.Appeal{Store: 7, Server: "b:1", Metadata: true}); verdict.Refusal == "" {
+			t.Fatalf("%+v: %v", verdict, err)
+		}
+		f.want("accepted", report)
+		f.warns(want...)
+	}
 }

@@ -121,6 +121,13 @@ func (s *Strangers) note(a *wire.Appeal, now standing) string {
 	return p.What + " " + p.Advice()
 }
 
+// forget ends the warning about a server that has become part of this store.
+func (s *Strangers) forget(server string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.refused, server)
+}
+
 // warnings returns a warning for each server that was refused lately, unless the masters have taken its store over since.
 func (s *Strangers) warnings() (all []wire.StoreWarning) {
 	s.mu.Lock()

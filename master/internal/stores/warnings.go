@@ -46,12 +46,10 @@ func countRedundant(v *state.Volume) int {
 func (c *Controller) review() {
 	var used, unused, shared, single []wire.StoreStatus
 	all := c.list()
-	isShared, isUnchecked, lostIn, siteTrouble := map[string]bool{}, map[string]bool{}, map[string]uint64{}, ""
+	isShared, siteTrouble := map[string]bool{}, ""
 	for _, u := range c.uses {
 		siteTrouble = max(siteTrouble, u.SiteTrouble)
 		isShared[u.ID] = isShared[u.ID] || u.Shared
-		isUnchecked[u.ID] = isUnchecked[u.ID] || u.Unchecked
-		lostIn[u.ID] = max(lostIn[u.ID], u.LostFiles)
 	}
 	for _, s := range all {
 		if len(s.UsedBy) == 0 {
@@ -78,9 +76,11 @@ func (c *Controller) review() {
 	if c.noteRestoring(); c.IsRestoring() {
 		warn(wire.StoreWarning{Kind: wire.StoreRestoring})
 	}
+	present := all
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
 	if len(unused) > 0 && len(used) > 0 && c.term.Now().Sub(c.term.Started) >= silence {
 		warn(warningOf(wire.StoreMissing, unused))
+		present = used
 	}
 	if len(used) > 1 {
 		warn(warningOf(wire.StoreDifferent, used))
@@ -88,16 +88,12 @@ func (c *Controller) review() {
 	if len(shared) > 0 {
 		warn(warningOf(wire.StoreShared, shared))
 	}
-	for _, s := range used {
+	for _, s := range present {
 		if s.Degraded != "" {
 			warn(wire.StoreWarning{Kind: wire.StoreDegraded, Store: s.ID, Subject: s.Degraded, Server: cmp.Or(s.Unsound...)})
 		}
-		if lost := lostIn[s.ID]; lost == 1 {
-			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: "1 file or object"})
-		} else if lost > 1 {
-			warn(wire.StoreWarning{Kind: wire.StoreLostFiles, Store: s.ID, Subject: amount.Number(lost) + " files and objects"})
-		} else if isUnchecked[s.ID] && !c.IsRestoring() {
-			warn(warningOf(wire.StoreUnchecked, []wire.StoreStatus{s}))
+		if w, warns := c.reviewFindings(&s); warns {
+			warn(w)
 		}
 	}
 	c.skipped.note(c.skippedToken(), c.term.Now())
