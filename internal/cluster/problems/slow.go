@@ -37,7 +37,7 @@ func withSlowServers(all []Problem, o *wire.Overview) []Problem {
 	}
 	all = slices.DeleteFunc(all, func(p Problem) bool {
 		isRecent := p.Since.IsZero() || since.Sub(p.Since) < pause.Limit // a group drops a member before the masters miss its server
-		return p.Kind == ServerDown && slices.Contains(slow, p.Server) || slices.Contains(ofAbsence, p.Kind) && isRecent
+		return (p.Kind == ServerDown || p.Kind == EmptyServerDown) && slices.Contains(slow, p.Server) || slices.Contains(ofAbsence, p.Kind) && isRecent
 	})
 	return append(all, New(ServersSlow, Fields{"server": slow[0], "count": amount.Of(len(slow), "volume server"), "names": some(slow, ", ")}).since(since))
 }

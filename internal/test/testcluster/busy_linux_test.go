@@ -85,6 +85,25 @@ func TestBusyServersAreSlowBeforeTheyAreLost(t *testing.T) {
 	s.awaitHealth()
 }
 
+func TestBusyEmptyServerIsSlowBeforeItIsDown(t *testing.T) {
+	c := testcluster.New(t)
+	master := c.StartMaster()
+	c.StartVolume()
+	empty := c.StartVolume()
+	status := func() string {
+		text, _ := weed(t, "status", "-master="+master.Addr)
+		return text
+	}
+	awaitText(t, "the status", status, empty.Dir)
+	signalAll([]int{empty.PID()}, syscall.SIGSTOP)
+	defer signalAll([]int{empty.PID()}, syscall.SIGCONT)
+	awaitText(t, "the status", status, "slow to respond")
+	if text := status(); strings.Contains(text, "is down") {
+		t.Errorf("the server is slow and down:\n%s", text)
+	}
+	awaitText(t, "the status", status, "is down")
+}
+
 func TestBusyHoldersOfShards(t *testing.T) {
 	c := testcluster.New(t)
 	c.StartMaster("-garbageThreshold=1")

@@ -47,7 +47,7 @@ func (h statusRoutes) overview() *wire.Overview {
 			Machine: s.Machine, DownSince: s.DownSinceSecond, Slow: s.Slow, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})
 	}
 	h.Registry.Fronts.DropListed(o.Servers)
-	o.Servers = append(o.Servers, h.Registry.Fronts.List(h.Term.Now(), h.Term.Cfg.Pulse)...)
+	o.Servers = append(o.Servers, h.Registry.WithoutData()...)
 	o.LostGateway, o.Hosts = h.Registry.Fronts.LostGateway(h.Term.Now(), h.Term.Cfg.Pulse), h.Registry.Hosts.List(h.Term.Now(), h.Term.Cfg.Pulse)
 	for _, c := range h.Health.Current() {
 		trouble := wire.Trouble{Diagnosis: c.Diagnosis, Volumes: c.Volumes, Outlook: h.Redundancy.Doing(c.First[0]),

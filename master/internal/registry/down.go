@@ -3,6 +3,7 @@ package registry
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
@@ -52,6 +53,17 @@ func (rg *Controller) Down() (servers []DownServer) {
 		}
 	}
 	return servers
+}
+
+// WithoutData returns the list of Fronts. A volume server in it may only be slow, like a server with data.
+func (rg *Controller) WithoutData() []wire.ServerOverview {
+	all, late := rg.Fronts.List(rg.term.Now(), rg.term.Cfg.Pulse), rg.term.Late.Recent(rg.term.Clock.Now())
+	for i := range all {
+		if s := &all[i]; s.Role == wire.RoleVolume { // only a server whose name is its address gets into the list
+			s.Slow = slices.Contains(late, s.Address) && rg.isBrief(&topology.Absence{Since: time.Unix(s.DownSince, 0)})
+		}
+	}
+	return all
 }
 
 // isBrief reports whether a server has been silent for less time than a request waits. A machine without power also refuses no connection.
