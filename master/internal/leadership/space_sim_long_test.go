@@ -94,6 +94,21 @@ func TestDrainNarrowsTheScheme(t *testing.T) {
 	}
 }
 
+// The three large disks have the space for copies. But each narrower code needs a larger shard on a small disk, and those disks are full.
+func TestDrainNeedsSpaceForShards(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 2, 96, []int64{20, 16, 4, 2, 4, 16})
+	s.fillTo(s.usable() * 72 / 100)
+	if err := s.drain(s.disks[3]); !errors.Is(err, node.ErrNoSpace) {
+		t.Fatalf("%v\n%s", err, s)
+	}
+	s.remove(0.6)
+	s.rest()
+	if err := s.drain(s.disks[3]); err != nil {
+		t.Fatalf("%v\n%s", err, s)
+	}
+}
+
 // TestSpaceSim lets random stores fill, lose, gain and give up disks, and restores them. What the masters accept must end, and what they promise must fit.
 func TestSpaceSim(t *testing.T) {
 	t.Parallel()

@@ -26,6 +26,7 @@ type future struct {
 	encodes bool
 	shards  int64 // the size of the shards that are replaced because they have too little parity
 	live    int64 // the data in these shards
+	recoded int64 // the data of the coded volumes that need another scheme
 }
 
 // open gives a future its account and its layouts.
@@ -76,12 +77,15 @@ func (u *future) count(f *Facts) {
 		rewrites = u.encodes && policy.Encodes() && v.DiskVersion == 3 || !u.encodes && asked == u.to && lacks
 	case code.Scheme.Parity < asked.Copies()-1:
 		rewrites, u.shards, u.live = true, u.shards+shardBytes, u.live+int64(live)
+		u.recoded += int64(live)
 	case f.first(func(m *Member) bool { return m.Reported && m.Code == 0 }) != nil:
 		rewrites = policy.Mode != state.Copies
 	case code.Scheme.Shards() <= u.account.Servers():
 		rewrites = slices.ContainsFunc(code.Holders, isOutside) // it gets that shard elsewhere, which takes as much as a new code
 	default: // a lost shard has no place, but a drain narrows the scheme
-		rewrites = f.anyDraining(code.Holders)
+		if rewrites = f.anyDraining(code.Holders); rewrites {
+			u.recoded += int64(live)
+		}
 	}
 	if rewrites && (u.encodes || code.ID == 0) {
 		u.account.Rewrite(live, pieces)
@@ -158,7 +162,13 @@ func (c *Cluster) Census(all iter.Seq[*Facts], sets iter.Seq[*SetFacts]) (surviv
 // lacking returns the disk space that is missing for a future, or 0. Shards are whole, so the data needs a margin.
 func (u *future) lacking(marginBytes int64) uint64 {
 	forecast := u.forecast()
-	return uint64(forecast.RawBytes(max(min(marginBytes, forecast.Rewritten)-forecast.InPlace, 0)))
+	lacks := forecast.RawBytes(max(min(marginBytes, forecast.Rewritten)-forecast.InPlace, 0))
+	// A volume keeps its shards unless its next shards fit. So space that suits only copies does not help it.
+	if u.encodes && u.recoded > 0 {
+		coded := u.account.Forecast(u.layouts[:len(u.layouts)-1])
+		lacks = max(lacks, coded.RawBytes(u.recoded+min(marginBytes, u.recoded)-coded.Rewritten-coded.InPlace))
+	}
+	return uint64(lacks)
 }
 
 // CheckRaise returns how many more bytes the shards take if the default placement changes, and their parity has to follow. The error is
