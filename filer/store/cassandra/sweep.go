@@ -112,14 +112,14 @@ func (s *Store) removed(ctx context.Context, part string, l lock) (bool, error) 
 		says, p, err = s.abort(ctx, l)
 	}
 	switch {
-	case err != nil || says == undecided:
+	case err != nil:
 		return false, err
 	case says == committed:
 		return true, s.finish(ctx, l, p)
 	}
-	// It may have been committed, and finished, before it was called off.
-	if st, err = s.statics(ctx, part); err != nil || st.state == stateDead {
-		return err == nil, err
+	// The removal may have been committed and finished since the first read, which deletes its token.
+	if st, err = s.statics(ctx, part); err != nil || st.state == stateDead || says == undecided {
+		return err == nil && st.state == stateDead, err
 	}
 	return false, s.notTrash(ctx, part, l)
 }
