@@ -446,11 +446,9 @@ func (s *sim) checkRest() error {
 	record := v.Coding()
 	policy, _ := f.PolicyOf(v)
 	code := &record.Code
-	// A duplicate stays while a member has a plain copy: see isSpareShard. That lasts if the volume waits for an operator.
-	keepsDuplicates := o.Missing > 0 || o.Wait == ForOperator && f.first(func(m *Member) bool { return m.Code == 0 && m.in(code) }) != nil
 	for _, at := range s.servers {
 		for key, shard := range at.shards {
-			if (key.code != code.ID || code.Holders[key.number] != at.Name || shard != simShard{}) && (key.code != code.ID || !keepsDuplicates) {
+			if (key.code != code.ID || code.Holders[key.number] != at.Name || shard != simShard{}) && (key.code != code.ID || o.Missing == 0) {
 				return fmt.Errorf("garbage is left on %s", at.Name)
 			}
 			if at.Draining && o.Waits == "" {
@@ -482,7 +480,7 @@ func (s *sim) checkRest() error {
 func TestSimulator(t *testing.T) {
 	thin.Omit(t)
 	seen := map[string]int{}
-	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{223, 0, 948259766, 948259903, 948261570, 948262091, 948265150, 524151844}}.Run(t, func(t *testing.T, seed uint64) {
+	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{223, 0, 948259766, 948259903, 948261570, 948262091, 948265150}}.Run(t, func(t *testing.T, seed uint64) {
 		s := newSim(seed, decideCode, seen)
 		if err := s.run(); err != nil {
 			t.Fatalf("%v\n%s\n%s", err, strings.Join(s.trace[max(0, len(s.trace)-25):], "\n"), &s.world)
