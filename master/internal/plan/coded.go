@@ -219,12 +219,17 @@ func (c *coded) switchMembers() {
 			c.Waits = fmt.Sprintf("the volume server %s is too old for erasure coding: upgrade it", c.Server(m.Name).Address)
 		case c.count(intact) < len(c.conditions):
 			c.Waits = "a full copy stays until all shards are there"
-		case !c.Tight && c.rule().Excess(c.code.Scheme, c.code.Holders) > 0: // a full store needs this space for the better code
+		case c.keepsCopies():
 			c.Waits = cmp.Or(c.Waits, "a full copy stays, because the shards survive less than its replication")
 		default:
 			c.use(m, "replacing the copy on %s by the shards")
 		}
 	}
+}
+
+// keepsCopies reports whether plain copies stay, because the shards survive less. A full store needs their space for the better code.
+func (c *coded) keepsCopies() bool {
+	return !c.Tight && c.rule().Excess(c.code.Scheme, c.code.Holders) > 0
 }
 
 // rebuild builds the shards that are lost or damaged, and then those that are to move.

@@ -78,6 +78,11 @@ func (c *coded) replace() (ending bool) {
 			c.compact(again)
 			return true
 		}
+		// Such shards only take space. Their duplicates can't be deleted either, because no member confirms the holders.
+		if allPlain && c.Wait == ForOperator && c.keepsCopies() && len(c.Steps) == 0 {
+			c.compact("giving up shards that no member may use")
+			return true
+		}
 	}
 	return false
 }
