@@ -73,6 +73,19 @@ func TestRaiseNeedsItsSpace(t *testing.T) {
 	s.wantWhole()
 }
 
+// The three large disks have the space for three copies. But each code with two parity shards needs a small disk.
+func TestRaiseNeedsSpaceForShards(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 1, 80, []int64{20, 20, 20, 4, 4})
+	s.fillTo(s.usable() * 45 / 100)
+	if err := s.raise(false); !errors.Is(err, node.ErrNoSpace) {
+		t.Fatalf("%v\n%s", err, s)
+	}
+	if _ = s.raise(true); s.whole() == nil {
+		t.Fatalf("the raise was refused, and fits\n%s", s)
+	}
+}
+
 func TestDrainNarrowsTheScheme(t *testing.T) {
 	t.Parallel()
 	s := newSimStore(t, 2, 96, equal(6, 8))
