@@ -67,12 +67,11 @@ func (b *Book) known() []wire.StoreRecord {
 	return slices.DeleteFunc(b.all().Records, func(r wire.StoreRecord) bool { return r.Forgotten })
 }
 
-// put writes a record with a new revision.
+// put gives a record a new revision, and takes it into the table.
 func (b *Book) put(r wire.StoreRecord) {
 	last, _ := b.table.Get(r.ID)
 	r.Revision = b.node.RevisionAfter(last.Revision)
 	b.table.Put(r)
-	_ = b.table.Save() // it has logged the failure
 }
 
 func (b *Book) all() wire.StoreRecords {

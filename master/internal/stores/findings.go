@@ -30,7 +30,7 @@ func (c *Controller) updateFindings(s *wire.StoreStatus) wire.StoreFindings {
 			now.Heir = c.heir()
 		}
 	}
-	if s.Known && c.exchanged && now != record.Findings { // before the exchange, a write could replace a newer record with its locks
+	if s.Known && now != record.Findings {
 		record.Findings = now
 		c.put(record)
 	}

@@ -53,7 +53,7 @@ func (c *Controller) exchangeOnce() {
 
 func (c *Controller) addLocks(store string, locks []wire.LockedCollection) (changed bool, err error) {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlockAndSave()
 	known, r := c.book.known(), wire.StoreRecord{ID: store, Location: "not reported yet"}
 	if i := indexOf(known, store); i >= 0 {
 		r = known[i]
@@ -67,7 +67,7 @@ func (c *Controller) addLocks(store string, locks []wire.LockedCollection) (chan
 		return false, fmt.Errorf("%w: more than %d buckets have locked data in collections: put such buckets into the default collection", node.ErrRefused, maxLocks)
 	}
 	if changed {
-		c.book.put(r)
+		c.put(r)
 	}
 	return changed, nil
 }

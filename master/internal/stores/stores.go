@@ -51,6 +51,7 @@ type Controller struct {
 
 	mu        sync.Mutex
 	exchanged bool // the other masters were asked for their records in this term
+	unsaved   bool // a record has changed since the last unlockAndSave
 	uses      map[user]use
 	redundant bool // a volume has several copies
 	skipped   skippedKeys
@@ -80,8 +81,12 @@ func (c *Controller) exchange() {
 
 // Report takes the report of a filer or gateway.
 func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
+	// Before the exchange, a changed record could replace a newer record with its locks. A server that applies asks again instead of waiting.
+	if !r.Applies {
+		c.exchangeOnce()
+	}
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlockAndSave()
 	verdict := wire.StoreVerdict{Cluster: c.term.ClusterID().String(), Heir: c.heir(), Warnings: c.warnings}
 	if inherited := c.term.Lineage.Inherited(); inherited != 0 { // older filers write Cluster into the metadata, as its pin
 		verdict.Cluster, verdict.OwnLine = inherited.Cluster().String(), c.term.ClusterID().Line()
@@ -91,7 +96,7 @@ func (c *Controller) Report(r *wire.StoreReport) wire.StoreVerdict {
 	if _, u.hadVerdict = c.uses[who]; !u.hadVerdict { // only once, because a refused server on another machine may have the same address
 		c.Strangers.forget(r.Server)
 	}
-	if r.Applies && !r.Forced && indexOf(known, r.ID) < 0 {
+	if r.Applies && (!c.exchanged || !r.Forced && indexOf(known, r.ID) < 0) {
 		if u.applied = c.uses[who].applied; u.applied.IsZero() {
 			u.applied = now
 		}
@@ -212,7 +217,19 @@ func (c *Controller) isReportedAt(r *wire.StoreRecord, server string, now time.T
 
 func (c *Controller) put(r wire.StoreRecord) {
 	c.book.put(r)
+	c.unsaved = true
 	async.Kick(c.changed)
+}
+
+// unlockAndSave releases c.mu before it saves changed records, so that a hanging disk does not hold up the status. The findings of a review
+// are saved by the next report, or by shared.Tables.Keep.
+func (c *Controller) unlockAndSave() {
+	unsaved := c.unsaved
+	c.unsaved = false
+	c.mu.Unlock()
+	if unsaved {
+		_ = c.book.table.Save() // it has logged the failure
+	}
 }
 
 func indexOf(records []wire.StoreRecord, id string) int {
@@ -222,7 +239,7 @@ func indexOf(records []wire.StoreRecord, id string) int {
 // Forget gives up a known store that no server uses. Errors: node.ErrNotFound, node.ErrRefused.
 func (c *Controller) Forget(id string) error {
 	c.mu.Lock()
-	defer c.mu.Unlock()
+	defer c.unlockAndSave()
 	all := c.list()
 	i := slices.IndexFunc(all, func(s wire.StoreStatus) bool { return s.ID == id })
 	switch {
