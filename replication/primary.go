@@ -26,6 +26,7 @@ type progress struct {
 	known     int64   // up to where it has said that it knows what is committed
 	told      int64   // up to where it was told
 	moved     Instant // when it last came forward, or was last spoken to
+	answered  Instant // when it last responded in this round
 	resent    int64   // what was shipped from before this was sent once more: gaps there are known
 	align     Message // that it has not answered yet
 	history   History
@@ -87,7 +88,9 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 		return
 	}
 	if m.Kind == MsgHello {
-		if m.Round == p.round || p.phase != syncing && (m.Life != p.life || now-p.moved >= g.times.Lease/12) {
+		// A greeting may have crossed the last message. But a copy that was opened again keeps its life, and greets in reply to each nudge.
+		isCurrent := now-p.moved >= g.times.Lease/12 || now-p.answered >= g.times.Lease/3
+		if m.Round == p.round || p.phase != syncing && (m.Life != p.life || isCurrent) {
 			g.sync(from, now)
 		}
 		return
@@ -95,7 +98,7 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 	if m.Round != p.round || p.phase != syncing && m.Life != p.life {
 		return
 	}
-	p.moved = now
+	p.moved, p.answered = now, now
 	switch m.Kind {
 	case MsgReport:
 		if g.stage == preparing && g.member(from) != nil && m.History.Last().Epoch == g.durable.Config.Epoch && m.Length > g.length {

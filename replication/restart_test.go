@@ -93,6 +93,38 @@ func TestMemberRestartsWithoutItsCopy(t *testing.T) {
 	}
 }
 
+// A copy whose files were moved begins anew in the same life of its server. Each of its greetings may come just after the primary has spoken.
+func TestReopenedMemberCatchesUp(t *testing.T) {
+	n := &pairNet{t: t, now: 100 * simLease, groups: map[Server]*Group{}, leases: map[Server]*Leases{}}
+	kept := Durable{Config: Config{Epoch: 1, Primary: "a", Members: []Server{"a", "b"}, Copies: 2}, Complete: 1, History: History{{1, LogStart}}}
+	for _, s := range kept.Config.Members {
+		n.leases[s] = NewLeases(1<<20, Times{Lease: simLease}, n.now)
+		n.groups[s] = NewGroup(7, s, n.leases[s], kept, Origin{}, 1000, true, n.now)
+	}
+	a := n.groups["a"]
+	write := func() {
+		_, effects, err := a.Propose(80, true, n.now)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.carry("a", effects)
+		n.carry("a", a.AllPersisted(n.now))
+	}
+	for range 20 {
+		n.tick()
+	}
+	write()
+	n.groups["b"].Leave()
+	n.groups["b"] = NewGroup(7, "b", n.leases["b"], kept, Origin{}, 1080, false, n.now)
+	write()
+	for range 10 {
+		n.tick()
+	}
+	if b := n.groups["b"].Status(); !b.InSync || a.Status().Committed != 1160 || len(n.asked) > 0 {
+		t.Errorf("after a lease, a is %+v, b is %+v, and the masters were asked for %+v", a.Status(), b, n.asked)
+	}
+}
+
 // TestPrimaryWithOlderFiles: the primary of epoch 2 restarts with its files of epoch 1, and learns of epoch 2 from the other member.
 func TestPrimaryWithOlderFiles(t *testing.T) {
 	n := &pairNet{t: t, now: 100 * simLease, groups: map[Server]*Group{}, leases: map[Server]*Leases{}}
