@@ -15,11 +15,15 @@ func TestBackupGoesOnWithoutASet(t *testing.T) {
 	s.open()
 	here, saved := testcluster.Place{}, t.TempDir()
 	s.wantTool(here, 0, "is saved", "backup", "-all", "-to="+saved, "-master="+master.Addr)
-	fragments := s.putStriped("lost")
+	s.putStriped("lost")
 	s.await(http.MethodPut, "/small", "new since the first point")
-	for _, fragment := range fragments[1:] {
-		holder, _ := s.holder(fragment)
-		holder.Kill()
+	// The small object is on only two of the three servers, and one of those has to stay.
+	copies, err := s.client.Lookup(t.Context(), uint32(s.rows()["small"][0].FID.Volume))
+	s.must(err)
+	for _, server := range s.servers {
+		if portIn(server.Addr) != portIn(copies[0].URL) {
+			server.Kill()
+		}
 	}
 	s.wantTool(here, 1, "the point is saved, but", "backup", "-all", "-to="+saved, "-master="+master.Addr)
 
