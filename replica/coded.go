@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 
@@ -43,5 +44,6 @@ func (v *Volume) GiveUp(n *storage.LiveNeedle) error {
 	if v.ColumnState() != nil {
 		op.fragment = stripe.Delete
 	}
-	return v.do(op)
+	err := v.do(op)
+	return cmp.Or(stripe.ConfirmDelete(v.Column()), err)
 }

@@ -46,18 +46,18 @@ func (v *Volume) putFragment(n *storage.Needle, kind stripe.Operation, epoch uin
 	return v.do(op)
 }
 
-// DeleteFragment is Delete for a column, also of a damaged fragment. Even a key that is not in the index goes to the writer: the phase
-// may forbid the answer, or a repair may be about to append that key.
+// DeleteFragment is Delete for a column, also of a damaged fragment. Even a key that is not in the index goes to the writer: a repair
+// may be about to append that key. It also has the error of stripe.ConfirmDelete.
 func (v *Volume) DeleteFragment(key blob.Key, cookie blob.Cookie) (size int64, err error) {
 	op := operations.Get().(*operation)
 	defer op.release()
 	v.PrepareDelete(&op.Change, key, cookie)
 	op.fragment = stripe.Delete
 	err = v.do(op)
-	return op.Size, err
+	return op.Size, cmp.Or(stripe.ConfirmDelete(v.Column()), err)
 }
 
-// DeleteFragments is DeleteFragment with one sync for all. It returns the sizes of the fragments that it has deleted.
+// DeleteFragments is DeleteFragment with one sync for all. It returns the sizes of the fragments whose deletion it confirms.
 func (v *Volume) DeleteFragments(fids []blob.FileID) (map[blob.FileID]int64, error) {
 	ops, sizes := make([]*operation, len(fids)), map[blob.FileID]int64{}
 	for i, fid := range fids {
@@ -70,7 +70,7 @@ func (v *Volume) DeleteFragments(fids []blob.FileID) (map[blob.FileID]int64, err
 		return nil, err
 	}
 	for i, op := range ops {
-		if op.err == nil {
+		if op.err == nil && stripe.ConfirmDelete(v.Column()) == nil {
 			sizes[fids[i]] = op.Size
 		}
 	}
@@ -79,10 +79,13 @@ func (v *Volume) DeleteFragments(fids []blob.FileID) (map[blob.FileID]int64, err
 
 // judgeFragment is called in the turn that appends the operation.
 func (v *Volume) judgeFragment(op *operation) {
-	c, fid := v.Column(), blob.FileID{Key: op.Needle.Key, Cookie: op.Needle.Cookie}
+	state := v.ColumnState()
+	c, fid := stripe.Describe(state), blob.FileID{Key: op.Needle.Key, Cookie: op.Needle.Cookie}
 	refusal := stripe.Admit(c, cmp.Or(op.epoch, c.Epoch), op.fragment)
 	switch {
 	case refusal != nil:
+	case op.Delete && state.Twin: // it would differ from the other twins
+		refusal = stripe.ErrFormer
 	case op.Delete:
 		v.mu.Lock()
 		for _, r := range v.repairs {

@@ -169,13 +169,27 @@ func TestColumnIsRebuiltDespiteBadSectorsDeletesAndVacuums(t *testing.T) {
 	}
 }
 
+func TestFormerColumnDeletesButConfirmsNothing(t *testing.T) {
+	s := newTestSet(t, 2, 1, 3)
+	n := s.nodes[0]
+	n.postJSON(wire.PathColumn, wire.ColumnCommand{Step: wire.StepClose, ID: firstColumn, Column: columnOf(2, 1, 1, wire.ColumnFormer)}).is("{}")
+	s.close()
+	for range 2 { // a 404 would also end the repetitions
+		n.do("DELETE", s.stripes[0].path(0), "", wire.HeaderColumn, "1").want(503)
+	}
+	n.do("POST", wire.PathColumnDelete+"?volumeId=10&set=77&epoch=1&fids="+s.stripes[1].path(0)[1:], "").is("{}")
+	for _, deleted := range s.stripes[:2] {
+		n.get(deleted.path(0), wire.HeaderColumn, "1").want(404)
+	}
+	s.stripes[2].isIn(n, 0, "1")
+}
+
 func TestFormerColumnStaysUntilItIsCovered(t *testing.T) {
 	s, disk := newTestSet(t, 2, 1, 3), vfs.NewMem()
 	n, former := s.serve(disk), wire.ColumnSource{ID: firstColumn, Server: s.nodes[0].addr, Epoch: 1, Former: true}
 	s.close()
 	s.nodes[0].postJSON(wire.PathColumn, wire.ColumnCommand{Step: wire.StepClose, ID: firstColumn, Column: columnOf(2, 1, 1, wire.ColumnFormer)}).is("{}")
 	s.close()
-	s.nodes[0].do("DELETE", s.stripes[0].path(0), "", wire.HeaderColumn, "1").want(503)
 	s.delete(s.stripes[0], 1, 2)
 	s.spoil(s.stripes[1], 1)
 	s.ends(s.step(n, wire.StepRebuild, 0, 2), "")

@@ -45,7 +45,7 @@ type ColumnPhase uint8
 const (
 	ColumnOpen   ColumnPhase = 1 // puts, deletes and repairs
 	ColumnClosed ColumnPhase = 2 // deletes and repairs
-	ColumnFormer ColumnPhase = 3 // nothing, because another column replaces it. A delete gets 503
+	ColumnFormer ColumnPhase = 3 // only deletes, which get 503, because another column replaces it
 )
 
 // Column says that a volume is a column. Its position is its id minus First, and data columns come first. The zero value is an ordinary volume.

@@ -37,7 +37,16 @@ func Admit(c wire.Column, epoch uint64, op Operation) error {
 		return ErrOtherColumn
 	case op == Put && c.Phase != wire.ColumnOpen: // a rebuild has listed the keys, and would miss this one
 		return ErrClosed
-	case op != Read && c.Phase >= wire.ColumnFormer: // the successor would keep a fragment that is deleted here
+	case op == Repair && c.Phase >= wire.ColumnFormer:
+		return ErrFormer
+	}
+	return nil
+}
+
+// ConfirmDelete returns ErrFormer if a delete that a column has carried out must be repeated, because its successor may have the fragment.
+// A former column still deletes. Otherwise two such columns would keep each other's damaged stripes alive, and neither could be replaced.
+func ConfirmDelete(c wire.Column) error {
+	if c.Phase >= wire.ColumnFormer {
 		return ErrFormer
 	}
 	return nil

@@ -190,9 +190,9 @@ func (d *setDecision) recordTwins() bool {
 	return true
 }
 
-// nextColumn returns the data column to dissolve, or -1. A column that takes no deletes comes first. A draining disk frees no space, and comes last.
+// nextColumn returns the data column to dissolve, or -1. A column that confirms no deletes comes first. A draining disk frees no space, and comes last.
 func (d *setDecision) nextColumn() int {
-	// Two columns that take no deletes keep each other's deleted stripes alive. If those are damaged, neither column can be replaced.
+	// On servers of 0.7.0, two such columns keep each other's deleted stripes alive. If those are damaged, neither can be replaced.
 	waits := d.count(func(i int) bool { return d.isReported(i) && d.needsSuccessor(i) && d.placesFor(i, false) != nil }) > 0
 	var due []int
 	for position, c := range d.Set.Columns[:d.Set.Scheme.Data] {

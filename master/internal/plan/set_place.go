@@ -84,7 +84,7 @@ func (f *SetFacts) CheckMove(m Move) error {
 		node.ErrRefused, f.Set.VolumeID(m.Number), f.Server(m.To).Address)
 }
 
-// needsSuccessor reports whether a column has to be rebuilt. A column that a move has left in the phase ColumnFormer takes no deletes.
+// needsSuccessor reports whether a column has to be rebuilt. A column that a move has left in the phase ColumnFormer confirms no deletes.
 func (f *SetFacts) needsSuccessor(position int) bool {
 	c := f.condition(position)
 	return c == lost || c == damaged || c == intact && f.Recorded(position).Column.Phase == wire.ColumnFormer

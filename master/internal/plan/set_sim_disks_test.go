@@ -101,19 +101,19 @@ func (w *setSim) put(at state.Column, id blob.VolumeID, key blob.Key, f stripe.F
 	return c.append(key, f) == nil
 }
 
-// erase reports whether the column has responded.
+// erase reports whether the column has confirmed the delete.
 func (w *setSim) erase(at state.Column, id blob.VolumeID, key blob.Key) bool {
 	if at.Ordinary {
 		w.eraseOrdinary(id, key)
 		return true
 	}
 	c := w.reach(at.Holder, id, at.Epoch, stripe.Delete)
-	if c != nil {
+	if c != nil && !c.twin {
 		delete(c.fragments, key)
 		delete(c.damaged, key)
 		c.deleted[key] = true
 	}
-	return c != nil
+	return c != nil && stripe.ConfirmDelete(c.Column) == nil
 }
 
 func (h *simHolder) scrub() {

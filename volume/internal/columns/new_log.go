@@ -35,7 +35,7 @@ func (l *newLog) create() (err error) {
 	c, node := l.command, l.r.w.node
 	id, state := blob.VolumeID(c.ID), erasure.ColumnState{Column: stripe.Identity(c.Column), Phase: uint8(wire.ColumnClosed)}
 	if l.isTwin() {
-		state.Phase = uint8(wire.ColumnFormer) // a delete would make the twins differ
+		state.Phase = uint8(wire.ColumnFormer) // a repair would make the twins differ
 		l.files, err = node.Store.BeginTwin(id, c.Collection, state, blob.PlacementFromByte(c.Twins.Placement), time.Unix(c.Twins.Second, 0), c.Bytes)
 	} else {
 		l.files, err = node.Store.BeginDraft(id, c.Collection, state, c.Bytes, c.Reserve)
