@@ -219,6 +219,12 @@ func TestFormerColumnStaysUntilItIsCovered(t *testing.T) {
 	}
 }
 
+func TestRebuildClosesTheColumnThatItReplaces(t *testing.T) {
+	s := newTestSet(t, 2, 1, 1)
+	s.ends(s.step(s.nodes[0], wire.StepRebuild, 0, 2), "closed columns respond") // it ends after the listing
+	stripeOf(s.column, 99, noise(999, 1)).put(s.nodes[0], 0).want(503)
+}
+
 func TestColumnWithoutItsEndIsRebuiltInPlace(t *testing.T) {
 	s := newTestSet(t, 2, 1, 4)
 	s.nodes[0].stop()

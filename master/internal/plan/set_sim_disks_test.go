@@ -243,6 +243,7 @@ func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (e
 	if old := h.disk[job.ID]; old != nil && old.Epoch > job.Column.Epoch || old.isOrdinary() {
 		return errSim
 	} else if old != nil && step != wire.StepClone {
+		old.Phase = max(old.Phase, wire.ColumnClosed)
 		job.Local = wire.ColumnSource{ID: uint32(job.ID), Server: string(h.name), Epoch: old.Epoch, Former: true}
 	}
 	built, life := newSimColumn(job.Column), h.life

@@ -22,6 +22,10 @@ func (w *Worker) rebuild(r *reader, c *wire.ColumnCommand, status *wire.ColumnSt
 	}
 	// The files on a disk that is out of service can't be deleted, so the new column need not cover them. The source of a clone is complete.
 	if old != nil && old.Disabled().Err() == nil && c.Step != wire.StepClone {
+		// A column that has just come back may still be open. A put after the listing of its keys would be acknowledged, and then be dropped.
+		if err := old.Advance(wire.ColumnClosed); err != nil && old.Unwritable() == nil {
+			return err
+		}
 		r.local = wire.ColumnSource{ID: c.ID, Server: w.node.Self.Name, Epoch: old.Column().Epoch, Former: true}
 	}
 	log := &newLog{r: r, command: c}
