@@ -60,7 +60,8 @@ func (c *census) mayBeLive(h *holders) bool {
 	// A damaged fragment also shows that the stripe may be live. It counts unless even the silent columns would leave too few intact ones.
 	intact := h.have &^ h.damaged
 	hopeless := intact&c.current == 0 && c.positions(intact)+silent < k && c.failure == nil
-	return h.have&c.current != 0 && !hopeless && c.positions(h.have)+silent >= k && !c.isRefuted(h)
+	failedFormers := (Only(len(c.sources)) - 1) &^ (c.heard | c.current) // they may have what their successors have skipped
+	return h.have&c.current != 0 && !hopeless && c.positions(h.have|failedFormers)+silent >= k && !c.isRefuted(h)
 }
 
 // Clone appends all fragments of the only source, in the order of its log. The job has no Local.

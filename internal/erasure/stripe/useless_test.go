@@ -46,3 +46,17 @@ func TestOldColumnsDoNotWaitForEachOther(t *testing.T) {
 		}
 	}
 }
+
+// One column of 2+1 has a key, which the other two have skipped. That is a leak, unless a former column may have the key too.
+func TestTwinAllowsForAFormerColumnThatFails(t *testing.T) {
+	current := Only(0) | Only(1) | Only(2)
+	c := &census{Job: &Job{ID: 1, Column: wire.Column{First: 1, Data: 2, Parity: 1}},
+		sources: []wire.ColumnSource{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 1, Former: true}}, heard: current | Only(3), current: current}
+	h := &holders{have: Only(1), skipped: Only(0) | Only(2)}
+	if c.mayBeLive(h) {
+		t.Error("a leak stops the twin")
+	}
+	if c.fail(3, ErrTooFew); !c.mayBeLive(h) {
+		t.Error("the twin goes on without the stripe")
+	}
+}

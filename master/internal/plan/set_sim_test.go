@@ -172,7 +172,11 @@ func (w *setSim) harm() {
 		}
 	}
 	tooFew := func(s *simStripe) bool {
-		return s.refused == 0 && min(w.kept(s), w.recorded(s))+len(s.unsent) < s.set.Scheme.Data
+		// A repair may have stored a fragment before the gateway sends it, and that fragment counts only once.
+		toCome := slices.DeleteFunc(slices.Clone(s.unsent), func(i int) bool {
+			return w.has(s, s.set.Columns[i].Holder, s.set.VolumeID(i), s.set.Columns[i].Epoch)
+		})
+		return s.refused == 0 && min(w.kept(s), w.recorded(s))+len(toCome) < s.set.Scheme.Data
 	}
 	tooNarrow := func(first blob.VolumeID) bool {
 		f := &SetFacts{Set: w.machine.View().SetOf(first)}
@@ -273,7 +277,7 @@ func (w *setSim) run() error {
 func TestSetSimulator(t *testing.T) {
 	seen := map[string]int{}
 	// The kept histories once failed.
-	kept := []uint64{0, 137, 367, 1881, 2347, 731540, 948259671, 948261556, 890985596, 890987683, 31000617}
+	kept := []uint64{0, 137, 367, 1881, 2347, 731540, 948259671, 948261556, 890985596, 890987683, 31000617, 31003953, 31005569, 31006886}
 	ranDefault := seeded.Histories{Count: thin.Of(60), Kept: kept}.Run(t, func(t *testing.T, seed uint64) {
 		if err := newSetSim(seed, "", seen).run(); err != nil {
 			t.Error(err)
