@@ -93,7 +93,7 @@ func TestMemberRestartsWithoutItsCopy(t *testing.T) {
 	}
 }
 
-// A copy whose files were moved begins anew in the same life of its server. Each of its greetings may come just after the primary has spoken.
+// A copy whose files were moved restarts in the same life of its server. Each of its greetings may come just after the primary has spoken.
 func TestReopenedMemberCatchesUp(t *testing.T) {
 	n := &pairNet{t: t, now: 100 * simLease, groups: map[Server]*Group{}, leases: map[Server]*Leases{}}
 	kept := Durable{Config: Config{Epoch: 1, Primary: "a", Members: []Server{"a", "b"}, Copies: 2}, Complete: 1, History: History{{1, LogStart}}}

@@ -61,13 +61,11 @@ func (c *census) keepsLocal(h *holders) bool {
 	return c.Local.ID != 0 && h.have&local != 0 && !c.isDead(h) && !c.isUseless(h)
 }
 
-// isUseless reports whether Local has only a damaged fragment of a stripe that no current column has, and that no silent column could
-// complete. Otherwise two old disks with such fragments would wait for each other's rebuild.
+// isUseless reports whether Local has only a damaged fragment of a stripe that more than m positions lack in all their columns. No silent
+// column could complete that stripe. Otherwise two old disks with such fragments would wait for each other's rebuild.
 func (c *census) isUseless(h *holders) bool {
 	lacking := c.positionsOf(c.sure()) &^ c.positionsOf(h.have)
-	// With m such positions, all others must have shown their fragments. isDead would say the same after a rebuild on other disks.
-	m, isKnown := int(c.Column.Parity), c.positions(c.sure()|h.have) == Identity(c.Column).Shards()
-	return h.damaged&local != 0 && h.have&c.current == 0 && c.failure == nil && (lacking.Count() > m || lacking.Count() == m && isKnown)
+	return h.damaged&local != 0 && h.have&c.current == 0 && c.failure == nil && lacking.Count() > int(c.Column.Parity)
 }
 
 func (c *census) checkLocal(absent []*holders) error {

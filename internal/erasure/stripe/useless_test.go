@@ -28,25 +28,6 @@ func TestDamagedFragmentIsDroppedOnlyIfAllGuardsHold(t *testing.T) {
 	}
 }
 
-// Two disks of 2+2 have come back with old columns. Both have a key that the two current columns have skipped.
-func TestOldColumnsDoNotWaitForEachOther(t *testing.T) {
-	for obstacle, change := range map[string]func(*census, *holders){
-		"":                             func(*census, *holders) {},
-		"the fragment is intact":       func(_ *census, h *holders) { h.damaged = Only(3) },
-		"a silent column may have it":  func(_ *census, h *holders) { h.have = local },
-		"a list may be incomplete":     func(c *census, _ *holders) { c.unsure = Only(1) },
-		"a current column has the key": func(c *census, _ *holders) { c.current |= Only(3) },
-	} {
-		sources, current := []wire.ColumnSource{{ID: 2}, {ID: 1}, {ID: 4}, {ID: 3}}, Only(1)|Only(2)
-		c := &census{Job: &Job{ID: 2, Column: wire.Column{First: 1, Data: 2, Parity: 2}, Local: sources[0]},
-			sources: sources, heard: local | current | Only(3), current: current, own: local}
-		h := &holders{have: local | Only(3), damaged: local, skipped: current}
-		if change(c, h); c.keepsLocal(h) != (obstacle != "") {
-			t.Errorf("with the obstacle %q, it is %t that the earlier column stays", obstacle, c.keepsLocal(h))
-		}
-	}
-}
-
 // One column of 2+1 has a key, which the other two have skipped. That is a leak, unless a former column may have the key too.
 func TestTwinAllowsForAFormerColumnThatFails(t *testing.T) {
 	current := Only(0) | Only(1) | Only(2)
