@@ -53,15 +53,12 @@ func (l *Log) Release(kept json.RawMessage) error {
 	})
 }
 
-// maxSkipped keeps `.meta` below maxMetaBytes.
-const maxSkipped = 32 << 10
-
 // SetSkipped stores the keys that a column lacks and must remember. all says that the list is complete, even if the last list was not.
 func (v *Volume) SetSkipped(keys []blob.Key, all bool) error {
 	return v.ChangeColumn(func(s *erasure.ColumnState) bool {
 		before := *s
-		s.Skipped, s.Unsure = slices.Clone(keys[:min(len(keys), maxSkipped)]), len(keys) > maxSkipped || s.Unsure && !all
-		return s.Unsure != before.Unsure || !slices.Equal(s.Skipped, before.Skipped)
+		s.SkipInComparison(keys, all)
+		return s.Unsure != before.Unsure || s.Later != before.Later || !slices.Equal(s.Skipped, before.Skipped)
 	})
 }
 

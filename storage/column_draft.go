@@ -99,7 +99,11 @@ func (d *Draft) Append(n *Needle) (end int64, err error) {
 
 // Finish stores the skipped keys, and makes the files durable.
 func (d *Draft) Finish(skipped []blob.Key) error {
-	return errors.Join(d.v.SetSkipped(skipped, true), d.v.Close())
+	err := d.v.ChangeColumn(func(s *erasure.ColumnState) bool {
+		s.SkipInRebuild(skipped)
+		return len(skipped) > 0
+	})
+	return errors.Join(err, d.v.Close())
 }
 
 // Install serves the draft in the place of old, whose writer has ended. old is nil if the store has no volume of that id.

@@ -136,6 +136,28 @@ func TestColumnIsRebuiltFromAReadOnlyDiskWithABadSector(t *testing.T) {
 	}
 }
 
+// No master takes part, so the protection does not depend on what a leader remembers of the missing disk.
+func TestTwinWaitsForTheDiskThatARebuildHasReplaced(t *testing.T) {
+	s, disk := newTestSet(t, 2, 1, 3), vfs.NewMem()
+	live, leaked, away := s.stripes[0], s.stripes[1], s.nodes[0]
+	s.close()
+	s.delete(live, 1) // as an older snapshot does
+	s.ends(s.step(s.serve(disk), wire.StepRebuild, 0, 2), "")
+	s.nodes[0] = s.serve(disk.Image(vfs.LoseUnsynced, nil))
+	s.nodes[0].do("DELETE", leaked.path(0), "", wire.HeaderColumn, "2").want(202)
+	s.delete(leaked, 1)
+	s.ends(s.step(s.nodes[0], wire.StepComplete, 0, 2), "")
+	s.nodes[0].get(wire.PathColumnKeys + "?volumeId=10&set=77&epoch=2").says(`"skipped":[1,2],"later":[2]`)
+
+	n, rebuilt := s.serve(vfs.NewMem()), wire.ColumnSource{ID: firstColumn, Server: s.nodes[0].addr, Epoch: 2}
+	s.ends(s.step(n, wire.StepTwin, 0, 3, rebuilt), "(key 1): bring back")
+	s.ends(s.step(n, wire.StepTwin, 0, 4, rebuilt, wire.ColumnSource{ID: firstColumn, Server: away.addr, Epoch: 1, Former: true}), "")
+	live.isIn(n, 0, "4")
+
+	s.delete(live, 2) // the operator gives the object up instead, and the leak is no obstacle
+	s.ends(s.step(s.serve(vfs.NewMem()), wire.StepTwin, 0, 5, rebuilt), "")
+}
+
 func TestColumnWithADestroyedStripeIsNotWrittenAgain(t *testing.T) {
 	s, disk := newTestSet(t, 2, 1, 5), vfs.NewMem()
 	n := s.serve(disk)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"weed/internal/blob"
 )
@@ -22,14 +23,51 @@ type Column struct {
 // ColumnState is what a column stores beside its log.
 type ColumnState struct {
 	Column
-	Phase   uint8      `json:"phase"`             // a wire.ColumnPhase, or 0 if the phase was lost
-	Skipped []blob.Key `json:"skipped,omitempty"` // in ascending order
+	Phase   uint8      `json:"phase"` // a wire.ColumnPhase, or 0 if the phase was lost
+	Skipped []blob.Key `json:"skipped,omitempty"`
+	// Later counts the keys at the end of Skipped that comparisons have added. The column has lacked the other keys since its rebuild,
+	// so the column that it replaced may have them. 0.7.0 leaves the count at 0, which is the cautious value.
+	Later int `json:"later,omitempty"`
 	// Unsure says that Skipped may lack keys, because they were too many or the list was lost.
 	Unsure bool `json:"unsure,omitempty"`
 	// Reopened is the epoch in which the column has last been opened again, or 0. The identity keeps the epoch in which the log was created.
 	Reopened uint64 `json:"reopened,omitempty"`
 	// Twin says that the log is to become a copy of an ordinary volume. So its superblock has no identity.
 	Twin bool `json:"twin,omitempty"`
+}
+
+// maxSkipped keeps a stored ColumnState below 1 MiB.
+const maxSkipped = 32 << 10
+
+// SkipInRebuild notes the keys that a rebuild could not get.
+func (s *ColumnState) SkipInRebuild(keys []blob.Key) {
+	s.Skipped, s.Later, s.Unsure = slices.Clone(keys[:min(len(keys), maxSkipped)]), 0, len(keys) > maxSkipped
+}
+
+// SkipInComparison notes the keys that the column still lacks. all says that the list is complete, even if the last list was not.
+func (s *ColumnState) SkipInComparison(keys []blob.Key, all bool) {
+	wasUnsure, sinceRebuild := s.Unsure, map[blob.Key]bool{}
+	for _, key := range s.Skipped[:len(s.Skipped)-len(s.LaterKeys())] {
+		sinceRebuild[key] = true
+	}
+	var early, later []blob.Key
+	for _, key := range keys {
+		if wasUnsure || sinceRebuild[key] {
+			early = append(early, key)
+		} else {
+			later = append(later, key)
+		}
+	}
+	s.SkipInRebuild(slices.Concat(early, later))
+	s.Later, s.Unsure = max(len(s.Skipped)-len(early), 0), s.Unsure || wasUnsure && !all
+}
+
+// LaterKeys returns the keys that Later counts, or none if that count is damaged.
+func (s *ColumnState) LaterKeys() []blob.Key {
+	if s.Later < 0 || s.Later > len(s.Skipped) {
+		return nil
+	}
+	return s.Skipped[len(s.Skipped)-s.Later:]
 }
 
 // ColumnBytes is the length of a Column in the extra part of a superblock. storage/FORMAT.md has the layout.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+
+	"weed/internal/blob"
 )
 
 var exampleColumn = Column{Set: 0x0102030405060708, Epoch: 2, First: 17, Scheme: Scheme{Data: 6, Parity: 2}, Replication: 2}
@@ -29,4 +31,35 @@ func FuzzParseColumn(f *testing.F) {
 			t.Errorf("%x is read as %+v", b, c)
 		}
 	})
+}
+
+func TestColumnRemembersWhichKeysItsRebuildHasSkipped(t *testing.T) {
+	var s ColumnState
+	want := func(text string) {
+		t.Helper()
+		if got := fmt.Sprintf("%d %d %t", s.Skipped, s.LaterKeys(), s.Unsure); got != text {
+			t.Errorf("the state is %s, want %s", got, text)
+		}
+	}
+	s.SkipInRebuild([]blob.Key{2, 4})
+	want("[2 4] [] false")
+	for range 2 {
+		s.SkipInComparison([]blob.Key{1, 4, 5}, false)
+		want("[4 1 5] [1 5] false")
+	}
+	for _, s.Later = range []int{-1, 4} {
+		want("[4 1 5] [] false")
+	}
+	s = ColumnState{Unsure: true} // its list was lost
+	s.SkipInComparison([]blob.Key{1}, false)
+	want("[1] [] true")
+	s.SkipInComparison([]blob.Key{1, 2}, true)
+	want("[1 2] [] false")
+
+	s.SkipInComparison(append(make([]blob.Key, maxSkipped), 2), true)
+	if len(s.Skipped) != maxSkipped || s.Skipped[0] != 2 || s.Later != maxSkipped-1 || !s.Unsure {
+		t.Errorf("of too many keys it keeps %d, %d of them as later, and first %d", len(s.Skipped), s.Later, s.Skipped[0])
+	}
+	s.SkipInRebuild([]blob.Key{7})
+	want("[7] [] false")
 }

@@ -181,6 +181,7 @@ type ColumnKeys struct {
 	Keys    []uint64    `json:"keys"`              // that are live in the index
 	Damaged []uint64    `json:"damaged,omitempty"` // among Keys
 	Skipped []uint64    `json:"skipped,omitempty"` // see ColumnGaps
+	Later   []uint64    `json:"later,omitempty"`   // among Skipped: a comparison has added them, and not the column's rebuild
 	Next    uint64      `json:"next,omitempty"`    // the value of after for the next page, 0 at the end
 	// Places and Sizes have an element for each of Keys: a number that grows along the log, and at least the length of the data.
 	Places []uint32 `json:"places"`

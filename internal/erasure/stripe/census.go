@@ -14,6 +14,7 @@ import (
 type holders struct {
 	key                    blob.Key
 	have, damaged, skipped Mask
+	later                  Mask   // among skipped: see wire.ColumnKeys
 	place                  uint32 // in the log of the first source that has it
 	size                   uint32 // the largest
 }
@@ -112,6 +113,9 @@ func (c *census) list(source int, after, until uint64) error {
 		}
 		for _, key := range page.Skipped {
 			c.of(blob.Key(key)).skipped |= me
+		}
+		for _, key := range page.Later {
+			c.of(blob.Key(key)).later |= me
 		}
 		if after = page.Next; after == 0 {
 			return nil

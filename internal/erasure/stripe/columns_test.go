@@ -20,6 +20,7 @@ import (
 //	about key 2                                about the source
 //	-  it is missing                           L  it is the job's Local
 //	s  it is missing and skipped               F  it is a former column
+//	r  it is skipped since the rebuild         B  key 2 is larger than any stripe
 //	d  it is known to be damaged               O  it is open
 //	h  it has hidden damage                    R  its disk is read-only
 //	c  it has another cookie                   U  it is unsure
@@ -29,7 +30,7 @@ import (
 //	g  it is deleted after the first listing   Z  no read works from key 2 on
 //	a  it arrives after the first listing      M  its list has too many places, or with S sizes
 //	i  it is listed as damaged, but intact     P  its pages do not end
-//	                                           D  no read works
+//	o  it is an ordinary blob                  D  no read works
 type columns struct {
 	t         *testing.T
 	job       stripe.Job
@@ -94,11 +95,16 @@ func (c *columns) Keys(s wire.ColumnSource, after, until uint64) (wire.ColumnKey
 		page.Next = 1
 	}
 	for key := after + 1; key <= min(until, 3); key++ {
-		if lacks := is("-s") || is("g") && later || is("a") && !later; key != 2 || !lacks {
+		if lacks := is("-sr") || is("g") && later || is("a") && !later; key != 2 || !lacks {
 			page.Keys, page.Places, page.Sizes = append(page.Keys, key), append(page.Places, uint32(key)), append(page.Sizes, 34)
 		}
 	}
+	if is("B") && len(page.Sizes) > 1 {
+		page.Sizes[1] = stripe.MaxBytes + 1
+	}
 	if is("s") {
+		page.Skipped, page.Later = []uint64{2}, []uint64{2}
+	} else if is("r") {
 		page.Skipped = []uint64{2}
 	} else if is("di") {
 		page.Damaged = []uint64{2}
@@ -120,7 +126,7 @@ func (c *columns) Read(key blob.Key, readings []stripe.Reading, _ bool) {
 		case key != 2:
 		case is("eZ"), is("w") && !c.failed[word]:
 			r.Err, c.failed[word] = errSilent, true
-		case is("-sg"):
+		case is("-srg"):
 			r.Err = stripe.ErrGone
 		case is("d"):
 			r.Err = erasure.ErrDamaged
@@ -128,6 +134,8 @@ func (c *columns) Read(key blob.Key, readings []stripe.Reading, _ bool) {
 			r.Data[0]++
 		case is("c"):
 			r.Cookie++
+		case is("o"):
+			r.Pairs = nil
 		case is("p"):
 			r.Pairs[2]++
 		}

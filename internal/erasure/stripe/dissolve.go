@@ -47,21 +47,43 @@ func (j *Job) checkTwin(lacks func(blob.Key) bool) error {
 	if n := c.positions(c.heard & c.current &^ c.open); n <= int(j.Column.Parity) { // they may all lack the same live stripe
 		return errors.Join(fmt.Errorf("%w: only %d closed columns respond", ErrTooFew, n), c.failure)
 	}
-	if needed := c.inLogOrder(func(h *holders) bool { return lacks(h.key) && c.mayBeLive(h) }); len(needed) > 0 {
-		return c.incomplete(needed[0].key)
+	for _, h := range c.inLogOrder(func(h *holders) bool { return lacks(h.key) && c.mayBeLive(h) }) {
+		if !c.isOrdinaryBlob(h) {
+			return c.incomplete(h.key)
+		}
 	}
 	return nil
+}
+
+// isOrdinaryBlob reports whether a key has never belonged to a stripe. Columns may skip such a key, and no check would remove it.
+func (c *census) isOrdinaryBlob(h *holders) bool {
+	if h.have&^c.ordinary != 0 || h.have.Count() != 1 {
+		return false
+	}
+	if h.size > MaxBytes {
+		return true
+	}
+	pairs, err := c.readPairs(h.have.First(), h)
+	if err != nil {
+		return false
+	}
+	_, err = HeaderIn(pairs, h.key, c.Column)
+	return err != nil
 }
 
 // mayBeLive reports whether a twin needs a key. All other columns skip a leaked fragment, so their excuses would stop the set for ever.
 // Only a stripe that may still be whole counts.
 func (c *census) mayBeLive(h *holders) bool {
-	k, silent := int(c.Column.Data), Identity(c.Column).Shards()-c.positions(c.heard&c.current)
+	// A column that has lacked the key since its rebuild says nothing of the column that it replaced, whose disk may return.
+	telling := c.heard & c.current & (h.have | ^(h.skipped&^h.later | c.unsure))
+	k, silent := int(c.Column.Data), Identity(c.Column).Shards()-c.positions(telling)
 	// A damaged fragment also shows that the stripe may be live. It counts unless even the silent columns would leave too few intact ones.
 	intact := h.have &^ h.damaged
 	hopeless := intact&c.current == 0 && c.positions(intact)+silent < k && c.failure == nil
 	failedFormers := (Only(len(c.sources)) - 1) &^ (c.heard | c.current) // they may have what their successors have skipped
-	return h.have&c.current != 0 && !hopeless && c.positions(h.have|failedFormers)+silent >= k && !c.isRefuted(h)
+	// Deletions and fs.verify reach only current columns. So a fragment in a former column alone would stop the set without a remedy.
+	isHeld := h.have&c.current != 0 || telling == 0 && !c.heardAll()
+	return isHeld && !hopeless && c.positions(h.have|failedFormers)+silent >= k && !c.isRefuted(h)
 }
 
 // Clone appends all fragments of the only source, in the order of its log. The job has no Local.

@@ -171,6 +171,29 @@ func TestTwin(t *testing.T) {
 	}, map[string]string{"0h 1h 2 3": "incomplete", "0h 1 2 3": "123"})
 }
 
+func TestTwinWaitsForTheColumnsThatRebuildsHaveReplaced(t *testing.T) {
+	wantOutcomes(t, twin, map[string]string{
+		"0s 1s 2 3":     "13",
+		"0r 1s 2 3":     "incomplete",
+		"0-U 1s 2 3":    "incomplete",
+		"0s 1s 2U 3":    "13",
+		"0r 1r 2s 3":    "incomplete",
+		"0r 1s 2s 3":    "13",
+		"0r 1r 2r 3d":   "incomplete",
+		"0r 1r 2d 3d":   "13",
+		"0r 1r 2r 3-":   "13", // the object or the leak was deleted
+		"0r 1r 2 3 1F":  "132",
+		"0r 1r 2r 3X":   "incomplete",
+		"0r 1r 2s 3X":   "13",
+		"0r 1N 2r 3r":   "incomplete",
+		"0r 1No 2r 3r":  "13",
+		"0r 1NBe 2r 3r": "13",
+		"0r 1Noe 2r 3r": "incomplete",
+		"0r 1o 2r 3r":   "incomplete",
+		"0r 1No 2N 3r":  "incomplete",
+	})
+}
+
 func TestClone(t *testing.T) {
 	wantOutcomes(t, clone, map[string]string{"0F": "123", "0Fh": "1 fails", "0Fg": "1 fails", "0FX": "fails", "0F 0": "fails", "1F": "fails", "": "fails"})
 }

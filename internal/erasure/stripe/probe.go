@@ -54,14 +54,20 @@ func (c *census) probe(source int) bool {
 	if h == nil {
 		return false
 	}
+	_, err := c.readPairs(source, h)
+	return err == nil || errors.Is(err, erasure.ErrDamaged)
+}
+
+// readPairs reads a key from one source, and drops its data.
+func (c *census) readPairs(source int, h *holders) ([]byte, error) {
 	buf, release, err := c.Reader.Buffer(h.slotBytes())
 	if err != nil {
-		return false
+		return nil, err
 	}
 	defer release()
 	readings := []Reading{{Source: c.sources[source], Fragment: Fragment{Data: buf[:0]}}}
 	c.Reader.Read(h.key, readings, false)
-	return readings[0].Err == nil || errors.Is(readings[0].Err, erasure.ErrDamaged)
+	return readings[0].Pairs, readings[0].Err
 }
 
 // nextProbe returns a key of a source, or nil. Bad sectors are often neighbours, so the golden ratio spreads the probes over the log.

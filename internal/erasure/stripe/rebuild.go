@@ -13,8 +13,8 @@ import (
 type IncompleteError struct{ Key blob.Key }
 
 func (e *IncompleteError) Error() string {
-	return fmt.Sprintf("a piece of a large object is missing or damaged (key %x): bring back any missing disks. Otherwise upload again or "+
-		"delete the objects that weed check names, and run fs.verify -fix", uint64(e.Key))
+	return fmt.Sprintf("a piece of a large object is missing or damaged (key %x): bring back or replace any missing disks. Otherwise "+
+		"upload again or delete the objects that weed check names, and run fs.verify -fix", uint64(e.Key))
 }
 
 func (c *census) incomplete(key blob.Key) error { return errors.Join(&IncompleteError{key}, c.failure) }

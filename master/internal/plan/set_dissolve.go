@@ -224,16 +224,6 @@ func (d *setDecision) waitsForTurn(position int) bool {
 	return d.Waiting >= most || d.Stage == Queued && d.Begun >= most || last.Volume != nil && !last.settled()
 }
 
-// mayMissFormers reports whether a missing server may have a former column with keys that its successor has skipped. A twin would take the
-// rest of those stripes for leaks. It allows only for the recorded holders.
-func (f *SetFacts) mayMissFormers() bool {
-	holders := f.count(func(i int) bool {
-		s := f.holder(i)
-		return !f.isOrdinary(i) && (!s.Up && !s.Draining && !s.Replaced || s.Up && len(topology.BrokenDisks(s.Disks)) > 0)
-	})
-	return f.Missing > holders && f.count(func(i int) bool { return f.isReported(i) && f.Recorded(i).Gaps.Skipped > 0 }) > 0
-}
-
 // twinNext begins the twins of a column. It returns the position of that column or -1, and a lasting obstacle.
 func (d *setDecision) twinNext() (position int, stuck string) {
 	_, positions := d.sources(nil)
@@ -245,9 +235,6 @@ func (d *setDecision) twinNext() (position int, stuck string) {
 		return -1, "too few of its disks are left: bring back the missing disks or servers"
 	case position < 0 || d.Growing || !d.isClosed() || d.waitsForTurn(position):
 		return -1, ""
-	case d.mayMissFormers():
-		return -1, "some of its stripes are incomplete, and a missing disk may have their pieces: bring that disk back, or replace it. " +
-			"If weed check names no object, run fs.verify -fix"
 	}
 	if d.Stage == Queued && !d.holdsFragments() && (d.Unchecked || d.count(d.takesPuts) > 0) { // it is about to be deleted
 		return -1, ""

@@ -111,20 +111,3 @@ func TestNoSecondColumnStopsTakingDeletes(t *testing.T) {
 		t.Errorf("%+v", DecideSet(f).Steps)
 	}
 }
-
-func TestTwinWaitsForADiskThatMayHaveSkippedKeys(t *testing.T) {
-	for _, c := range []struct {
-		missing int
-		skipped uint32
-		begins  bool
-	}{{0, 1, true}, {1, 0, true}, {1, 1, false}} {
-		f := drainedSet(5)
-		for _, s := range f.Servers {
-			s.Up = true
-		}
-		f.Flag.Mode, f.Missing, f.Reports[0].Gaps.Skipped = state.Copies, c.missing, c.skipped
-		if o := DecideSet(f); (setStepOf(f, TwinColumn) != nil) != c.begins || (o.Backlog[0].Stuck == "") != c.begins {
-			t.Errorf("%+v: the steps are %+v, and the backlog is %+v", c, o.Steps, o.Backlog)
-		}
-	}
-}

@@ -23,6 +23,7 @@ type simColumn struct {
 	deleted   map[blob.Key]bool // since the last job began
 	length    uint64
 	result    stripe.Result
+	stored    erasure.ColumnState // only its skipped keys
 	twin      bool
 	members   []state.ServerID // once the twin is released
 }
@@ -52,7 +53,7 @@ type simDisk map[blob.VolumeID]*simColumn
 func (d simDisk) clone() simDisk {
 	next := simDisk{}
 	for id, c := range d {
-		next[id] = &simColumn{c.Column, maps.Clone(c.fragments), maps.Clone(c.damaged), map[blob.Key]bool{}, c.length, c.result, c.twin, c.members}
+		next[id] = &simColumn{c.Column, maps.Clone(c.fragments), maps.Clone(c.damaged), map[blob.Key]bool{}, c.length, c.result, c.stored, c.twin, c.members}
 	}
 	return next
 }
@@ -166,7 +167,8 @@ func (r simReader) Keys(s wire.ColumnSource, after, until uint64) (page wire.Col
 		}
 		return some
 	}
-	page = wire.ColumnKeys{Phase: c.Phase, Keys: within(inOrder(c.fragments)), Damaged: within(inOrder(c.damaged)), Skipped: within(c.result.Skipped)}
+	page = wire.ColumnKeys{Phase: c.Phase, Keys: within(inOrder(c.fragments)), Damaged: within(inOrder(c.damaged)),
+		Skipped: within(c.stored.Skipped), Later: within(c.stored.LaterKeys())}
 	page.Places, page.Sizes = make([]uint32, len(page.Keys)), slices.Repeat([]uint32{simStripeBytes}, len(page.Keys))
 	return page, nil
 }
@@ -259,6 +261,7 @@ func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (e
 	if err != nil || h.life != life {
 		return errSim
 	}
+	built.stored.SkipInRebuild(built.result.Skipped)
 	earlier := h.disk[job.ID]
 	h.disk[job.ID] = built
 	for _, s := range w.rows {
@@ -282,6 +285,7 @@ func (w *setSim) complete(c *simColumn, job *stripe.Job) ([]wire.ColumnSource, e
 		return nil, err
 	}
 	c.result = *result
+	c.stored.SkipInComparison(result.Skipped, result.Unheard == nil)
 	for _, s := range job.Sources {
 		if s.ID == job.Local.ID && w.bug == formersGoUncompared {
 			result.Covered = append(result.Covered, s)

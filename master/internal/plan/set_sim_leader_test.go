@@ -96,9 +96,6 @@ func (w *setSim) survey() *Cluster {
 		} else if p.Here || w.now.Sub(p.LastSeen) < 4*time.Second {
 			s.Presence = place.Away
 		}
-		if !p.Heard {
-			c.Missing++
-		}
 	}
 	c.SetServers(all)
 	return c

@@ -60,7 +60,7 @@ func (w *Worker) Keys(name Name, after, until uint64) (wire.ColumnKeys, error) {
 		}
 		return some
 	}
-	page.Skipped, page.Damaged = inPage(state.Skipped), inPage(w.damage.DamagedKeys(v))
+	page.Skipped, page.Later, page.Damaged = inPage(state.Skipped), inPage(state.LaterKeys()), inPage(w.damage.DamagedKeys(v))
 	return page, nil
 }
 
