@@ -42,7 +42,7 @@ func (v *Volume) putFragment(n *storage.Needle, kind stripe.Operation, epoch uin
 	if err := stripe.CheckFragment(v.Column(), blob.FileID{Volume: v.ID(), Key: n.Key}, n.Pairs, len(n.Data), n.Checksum); err != nil {
 		return err
 	}
-	op.fragment, op.epoch, op.repairs, op.durable = kind, epoch, repairs, kind == stripe.Repair
+	op.fragment, op.epoch, op.repairs, op.durable = kind, epoch, repairs, repairs != nil
 	return v.do(op)
 }
 
@@ -95,18 +95,21 @@ func (v *Volume) judgeFragment(op *operation) {
 	case op.repairs != nil && op.repairs.deleted[fid]:
 		refusal = storage.ErrNotFound
 	}
-	op.ForColumn(refusal, op.fragment == stripe.Repair)
+	op.ForColumn(refusal, op.repairs != nil)
 }
 
 // Repairs appends computed fragments to a column, unless they were deleted since BeginRepairs.
 type Repairs struct {
 	v       *Volume
+	kind    stripe.Operation
 	deleted map[blob.FileID]bool // owned by the one that takes turns
 }
 
 // BeginRepairs comes before the other columns are asked for their keys. End must follow.
-func (v *Volume) BeginRepairs() *Repairs {
-	r := &Repairs{v: v, deleted: map[blob.FileID]bool{}}
+func (v *Volume) BeginRepairs() *Repairs { return v.beginRepairs(stripe.Repair) }
+
+func (v *Volume) beginRepairs(kind stripe.Operation) *Repairs {
+	r := &Repairs{v: v, kind: kind, deleted: map[blob.FileID]bool{}}
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.repairs = append(v.repairs, r)
@@ -114,7 +117,7 @@ func (v *Volume) BeginRepairs() *Repairs {
 }
 
 // Put is PutFragment with a sync. It replaces a damaged fragment. The error storage.ErrNotFound says that the fragment was deleted.
-func (r *Repairs) Put(n *storage.Needle) error { return r.v.putFragment(n, stripe.Repair, 0, r) }
+func (r *Repairs) Put(n *storage.Needle) error { return r.v.putFragment(n, r.kind, 0, r) }
 
 // End stops the recording of deletes.
 func (r *Repairs) End() {
@@ -182,7 +185,7 @@ func (s *Set) InstallColumn(id blob.VolumeID, draft *storage.Draft, old *Volume)
 	defer s.lock(id)()
 	var replaced *storage.Volume
 	switch now, _ := s.Volume(id); {
-	case now != old, old != nil && old.ColumnState() == nil: // a twin may have been released
+	case now != old, old != nil && (old.ColumnState() == nil || old.Column().Epoch >= draft.Epoch()): // it may have been released or renewed
 		return nil, fmt.Errorf("volume %d has changed on this server during its rebuild", id)
 	case old == nil:
 	case old.Disabled().Err() != nil: // its turn may be stuck, and its files stay

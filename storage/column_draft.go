@@ -78,6 +78,9 @@ func (s *Store) beginDraft(id blob.VolumeID, collection string, super Superblock
 // Directory returns where the files are.
 func (d *Draft) Directory() string { return d.files.Dir }
 
+// Epoch returns the epoch of the new column.
+func (d *Draft) Epoch() uint64 { return d.v.ColumnState().Epoch }
+
 // File returns the log, so that the caller can have it written back while it grows.
 func (d *Draft) File() vfs.File { return d.v.dat() }
 

@@ -254,6 +254,36 @@ func TestColumnWithoutItsEndIsRebuiltInPlace(t *testing.T) {
 	}
 }
 
+func TestRebuildKeepsADamagedFragmentThatNothingReplaces(t *testing.T) {
+	s := newTestSet(t, 2, 1, 4)
+	n, destroyed, missed, skipped := s.nodes[0], s.stripes[0], s.stripes[1], s.stripes[2]
+	s.delete(missed, 0)
+	s.delete(skipped, 0)
+	s.close()
+	s.volume(0).Advance(wire.ColumnFormer)
+	s.spoil(skipped, 1)
+	s.spoil(destroyed, 1)
+	s.spoil(destroyed, 0)
+	s.ends(s.step(n, wire.StepTwin, 0, 2), "so it stays")
+	for range 2 {
+		s.ends(s.step(n, wire.StepRebuild, 0, 3), "")
+	}
+	s.ends(s.step(n, wire.StepDiscard, 0, 1), "") // a late command
+	if gaps := n.columnInfo(0).Gaps; gaps.Lacking != 2 || gaps.Skipped != 1 {
+		t.Errorf("the gaps are %+v", gaps)
+	}
+
+	n.stop()
+	n = s.serve(s.disks[0])
+	if got := n.columnInfo(0); got.FileCount != 3 || got.Gaps.Skipped != 1 || got.Column != columnOf(2, 1, 3, wire.ColumnClosed) {
+		t.Errorf("after a restart the column is %+v", got)
+	}
+	missed.isIn(n, 0, "3")
+	s.stripes[3].isIn(n, 0, "3")
+	n.do("DELETE", destroyed.path(0), "", wire.HeaderColumn, "1").want(409)
+	n.do("DELETE", destroyed.path(0), "", wire.HeaderColumn, "3").want(202)
+}
+
 func TestColumnRepairsItsFragments(t *testing.T) {
 	s := newTestSet(t, 2, 2, 5)
 	n := s.nodes[0]

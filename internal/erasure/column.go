@@ -11,7 +11,7 @@ import (
 	"weed/internal/blob"
 )
 
-// Column is the identity of a volume that holds one fragment of each stripe of a set. It never changes: a rebuild writes another log.
+// Column is the identity of a volume that holds one fragment of each stripe of a set. It never changes in one log.
 type Column struct {
 	Set   uint64        `json:"set,string"`
 	Epoch uint64        `json:"epoch"`
@@ -30,7 +30,7 @@ type ColumnState struct {
 	Later int `json:"later,omitempty"`
 	// Unsure says that Skipped may lack keys, because they were too many or the list was lost.
 	Unsure bool `json:"unsure,omitempty"`
-	// Reopened is the epoch in which the column has last been opened again, or 0. The identity keeps the epoch in which the log was created.
+	// Reopened is the epoch in which the column has last been reopened or renewed, or 0. The identity keeps the epoch in which the log was created.
 	Reopened uint64 `json:"reopened,omitempty"`
 	// Twin says that the log is to become a copy of an ordinary volume. So its superblock has no identity.
 	Twin bool `json:"twin,omitempty"`

@@ -115,7 +115,7 @@ const (
 	// StepClose moves a column to the command's phase, unless it is further already. It ends when the phase is durable, and no put is in flight.
 	StepClose ColumnStep = "close"
 	// StepRebuild has a server compute a column in the command's epoch. The current sources must be closed. It ends when the column is
-	// durable, closed, and in the server's reports. The step leaves nothing unless k sources were complete from its start to its end.
+	// durable, closed, and in the server's reports. No column gets that epoch unless k sources were complete from its start to its end.
 	StepRebuild ColumnStep = "rebuild"
 	// StepComplete has a column compare its keys with the sources, and append the fragments that it lacks.
 	StepComplete ColumnStep = "complete"

@@ -28,6 +28,7 @@ const (
 	Put
 	Delete
 	Repair
+	Renewal // is a repair for Job.Renew, which a former column takes too
 )
 
 // Admit returns why a column refuses an operation that is meant for an epoch. c is zero for an ordinary or a missing volume.

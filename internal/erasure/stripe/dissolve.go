@@ -28,7 +28,7 @@ func (j *Job) Twin() error {
 		return err
 	}
 	appended := map[blob.Key]bool{}
-	_, err = c.rebuild(func(key blob.Key, f Fragment) error {
+	_, err = c.rebuild(everyKey, func(key blob.Key, f Fragment) error {
 		appended[key] = true
 		return j.Append(key, f)
 	})

@@ -21,6 +21,11 @@ func rebuild(j *stripe.Job) (*stripe.Result, error) {
 	return &r, err
 }
 
+func renew(j *stripe.Job) (*stripe.Result, error) {
+	r, err := j.Renew()
+	return &r, err
+}
+
 func complete(j *stripe.Job) (*stripe.Result, error) { return j.Complete(noPause) }
 func twin(j *stripe.Job) (*stripe.Result, error)     { return nil, j.Twin() }
 func clone(j *stripe.Job) (*stripe.Result, error)    { return nil, j.Clone() }
@@ -78,6 +83,17 @@ func TestRebuild(t *testing.T) {
 		"1ORa 2 3":       "13 skipped",
 		"0F 1-OR 2-":     "123 unheard",
 		"0F 1-R 2-":      "123 unheard",
+	})
+}
+
+func TestRenew(t *testing.T) {
+	wantOutcomes(t, renew, map[string]string{
+		"0LFd 1d 2 3":  "",
+		"0LF- 1 2 3":   "2",
+		"0LF- 0 1- 2s": "2 unheard",
+		"0LF- 1d 2 3":  "skipped lacking",
+		"0LFX 1 2 3":   "fails",
+		"0LF 1 2X 3O":  "fails",
 	})
 }
 
@@ -231,7 +247,7 @@ type withoutMemory struct{ stripe.Reader }
 func (withoutMemory) Buffer(int) ([]byte, func(), error) { return nil, nil, errSilent }
 
 func TestAJobReportsItsOwnFailures(t *testing.T) {
-	for words, run := range map[string]func(*stripe.Job) (*stripe.Result, error){"1 2 3": rebuild, "0 1 2 3": twin, "0F": clone,
+	for words, run := range map[string]func(*stripe.Job) (*stripe.Result, error){"1 2 3": rebuild, "0 1 2 3": twin, "0F": clone, "0LF- 1 2 3": renew,
 		"0L- 1 2 3": complete, "0Lh 0F 1 2 3": complete, "0Ld 1 2 3": repair, "0LN 1 2 3": verify} {
 		for name, harm := range map[string]func(*stripe.Job){
 			"append": func(j *stripe.Job) { j.Append = func(blob.Key, stripe.Fragment) error { return errSilent } },
@@ -252,6 +268,14 @@ func TestADeleteWinsAgainstAComparison(t *testing.T) {
 		j.Append = func(blob.Key, stripe.Fragment) error { return stripe.ErrGone }
 		return complete(j)
 	}, map[string]string{"0L- 1 2 3": "", "0Lh 0F 1 2 3": ""})
+}
+
+func TestADeleteWinsAgainstARenewal(t *testing.T) {
+	c := newColumns(t, "0LF- 1 2 3")
+	c.job.Append = func(blob.Key, stripe.Fragment) error { return stripe.ErrGone }
+	if got := c.outcome(renew(&c.job)); got != "" {
+		t.Errorf("it ends with %q", got)
+	}
 }
 
 func TestWrongParityIsNeverStored(t *testing.T) {

@@ -52,7 +52,23 @@ func (j *Job) Rebuild() (Result, error) {
 	if _, err := c.rehearse(c.keepsLocal); err != nil {
 		return Result{}, err
 	}
-	absent, err := c.rebuild(j.Append)
+	absent, err := c.rebuild(everyKey, j.Append)
+	return c.resultOf(absent), err
+}
+
+// Renew follows a Rebuild that has ended with an IncompleteError. It appends to Local what is missing there, so that Local itself can
+// become the new column, with its damaged fragments. Rebuild comes first, because Local also keeps the stripes that were deleted without it.
+func (j *Job) Renew() (Result, error) {
+	c, err := j.countWithLocal(0, math.MaxUint64)
+	if err != nil {
+		return Result{}, err
+	}
+	absent, err := c.rebuild(func(h *holders) bool { return h.have&local == 0 }, func(key blob.Key, f Fragment) error {
+		if err := j.Append(key, f); !errors.Is(err, ErrGone) {
+			return err
+		}
+		return nil
+	})
 	return c.resultOf(absent), err
 }
 
@@ -88,9 +104,9 @@ func (c *census) rehearse(needed func(*holders) bool) (absent []*holders, err er
 	return absent, c.checkLocal(absent)
 }
 
-// rebuild passes the fragments of all keys to use, and returns the keys that it has left out.
-func (c *census) rebuild(use func(blob.Key, Fragment) error) (absent []*holders, err error) {
-	if absent, err = c.collect(c.inLogOrder(everyKey), true, use); err != nil {
+// rebuild passes the fragments of the wanted keys to use, and returns those that it has left out.
+func (c *census) rebuild(wanted func(*holders) bool, use func(blob.Key, Fragment) error) (absent []*holders, err error) {
+	if absent, err = c.collect(c.inLogOrder(wanted), true, use); err != nil {
 		return nil, err
 	}
 	if slices.ContainsFunc(absent, c.isWhole) {

@@ -3,6 +3,7 @@ package plan
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"hash/crc32"
 	"maps"
 	"slices"
@@ -258,6 +259,9 @@ func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (e
 	default:
 		built.result, err = job.Rebuild()
 	}
+	if _, stays := errors.AsType[*stripe.IncompleteError](err); stays && !built.twin && !h.disk[job.ID].twin && h.life == life {
+		built, err = w.renew(h, job)
+	}
 	if err != nil || h.life != life {
 		return errSim
 	}
@@ -272,6 +276,18 @@ func (w *setSim) rebuild(h *simHolder, job *stripe.Job, step wire.ColumnStep) (e
 		}
 	}
 	return nil
+}
+
+// renew appends to the earlier column on a server, and returns what that column is to become.
+func (w *setSim) renew(h *simHolder, job *stripe.Job) (*simColumn, error) {
+	old := h.disk[job.ID]
+	clear(old.deleted)
+	job.Append = old.append
+	result, err := job.Renew()
+	renewed := new(*old)
+	renewed.Column, renewed.result = job.Column, result
+	w.seen["renewal"]++
+	return renewed, err
 }
 
 func (w *setSim) complete(c *simColumn, job *stripe.Job) ([]wire.ColumnSource, error) {

@@ -1,6 +1,7 @@
 package columns
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -12,9 +13,8 @@ import (
 )
 
 // rebuild is wire.StepRebuild, wire.StepTwin and wire.StepClone.
-func (w *Worker) rebuild(r *reader, c *wire.ColumnCommand, status *wire.ColumnStatus) (err error) {
-	id := blob.VolumeID(c.ID)
-	old, _ := w.node.Store.Volume(id)
+func (w *Worker) rebuild(r *reader, c *wire.ColumnCommand, status *wire.ColumnStatus) error {
+	old, _ := w.node.Store.Volume(blob.VolumeID(c.ID))
 	if old != nil {
 		if done, err := checkReplaceable(old, c); done || err != nil {
 			return err
@@ -28,7 +28,41 @@ func (w *Worker) rebuild(r *reader, c *wire.ColumnCommand, status *wire.ColumnSt
 		}
 		r.local = wire.ColumnSource{ID: c.ID, Server: w.node.Self.Name, Epoch: old.Column().Epoch, Former: true}
 	}
-	log := &newLog{r: r, command: c}
+	err := w.replace(old, r, c, status)
+	if _, stays := errors.AsType[*stripe.IncompleteError](err); !stays || c.Step != wire.StepRebuild {
+		return err
+	}
+	if failure := w.renew(old, r, c); failure != nil {
+		return fmt.Errorf("%w. That column can't be used again either: %w", err, failure)
+	}
+	return nil
+}
+
+// renew makes an earlier column the result of a rebuild. Otherwise one damaged stripe would keep all others from their protection.
+func (w *Worker) renew(old *replica.Volume, r *reader, c *wire.ColumnCommand) error {
+	defer w.completing.Lock(old)()
+	renewal, err := old.BeginRenewal()
+	if err != nil {
+		return err
+	}
+	job := r.job(old.ID(), c.Sources)
+	defer r.appendTo(old, renewal, job)()
+	result, err := job.Renew()
+	if err := cmp.Or(err, r.Ctx.Err()); err != nil {
+		return err
+	}
+	if err := w.node.Store.RenewColumn(renewal, c.Column.Epoch, result.Skipped); err != nil {
+		return err
+	}
+	// Like an older snapshot, it may have deleted stripes, of which its next comparison tells the other columns.
+	w.edit(old, func(s *state) { *s = state{lacking: result.Lacking, tending: s.tending} })
+	w.node.Log.Info("column renewed", "volume", c.ID, "epoch", c.Column.Epoch, "bytes", old.SizeBytes(), "skipped", len(result.Skipped))
+	return nil
+}
+
+// replace writes a new log, and serves it in the place of old, which may be nil.
+func (w *Worker) replace(old *replica.Volume, r *reader, c *wire.ColumnCommand, status *wire.ColumnStatus) (err error) {
+	id, log := blob.VolumeID(c.ID), &newLog{r: r, command: c}
 	defer func() { err = errors.Join(err, log.close()) }()
 	result, err := w.fill(log)
 	if err == nil {

@@ -61,7 +61,7 @@ func (w *Worker) Repair(v *replica.Volume, key blob.Key) error {
 		defer end()
 		job, r, err := w.ownJob(ctx, v, iosched.Repair)
 		if err == nil {
-			defer r.appendTo(v, job)()
+			defer r.appendTo(v, v.BeginRepairs(), job)()
 			err = job.Repair(key)
 		}
 		result <- err
@@ -78,7 +78,7 @@ func (w *Worker) complete(v *replica.Volume, job *stripe.Job, r *reader) (stripe
 	if err := cmp.Or(v.Unwritable(), stripe.Admit(v.Column(), job.Column.Epoch, stripe.Repair)); err != nil {
 		return stripe.Result{}, err
 	}
-	defer r.appendTo(v, job)()
+	defer r.appendTo(v, v.BeginRepairs(), job)()
 	before := w.Gaps(v)
 	// The repair of many fragments takes long, and the masters must know the margin meanwhile.
 	job.Missing = func(n int) { w.edit(v, func(s *state) { s.lacking = max(s.lacking, n) }) }

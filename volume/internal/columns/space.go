@@ -16,8 +16,7 @@ import (
 const appendMargin = 2 * memoryBytes
 
 // appendTo lets a job store fragments in a column, until end is called.
-func (r *reader) appendTo(v *replica.Volume, job *stripe.Job) (end func()) {
-	repairs := v.BeginRepairs()
+func (r *reader) appendTo(v *replica.Volume, repairs *replica.Repairs, job *stripe.Job) (end func()) {
 	job.Append = func(key blob.Key, f stripe.Fragment) error {
 		err := r.w.node.Turn(r.Ctx, v.Directory(), r.Class, len(f.Data))
 		if err == nil {

@@ -89,7 +89,7 @@ func (s *Scrubber) edit(v *replica.Volume, change func(*scrubState)) {
 	defer s.mu.Unlock()
 	state := s.state(v.ID())
 	had, hadGarbage := state.hasDamage(), state.needsVacuum()
-	switch epoch := v.Column().Epoch; {
+	switch epoch := epochOfLog(v); {
 	case epoch == state.columnEpoch:
 	case state.columnEpoch == 0:
 		state.columnEpoch = epoch
@@ -109,6 +109,14 @@ func (s *Scrubber) edit(v *replica.Volume, change func(*scrubState)) {
 		signal(s.save) // a restart must not hide it
 		s.Changed()
 	}
+}
+
+// epochOfLog returns the epoch in which the log of a column was created, or 0. A column that is reopened or renewed keeps its damage.
+func epochOfLog(v *replica.Volume) uint64 {
+	if c := v.ColumnState(); c != nil {
+		return c.Epoch
+	}
+	return 0
 }
 
 // note remembers damage, and returns how much of it is news.
