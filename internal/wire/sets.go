@@ -146,6 +146,8 @@ type ColumnCommand struct {
 	Class      string         `json:"class,omitempty"`   // the iosched.Class of the step, "" for the lowest
 	Next       uint64         `json:"next,omitempty"`    // see StepReopen
 	Twins      Twins          `json:"twins,omitzero"`
+	// Needless has the ids of the recorded columns after whose skipped keys all metadata stores were verified, and missed nothing.
+	Needless []uint32 `json:"needless,omitempty"`
 }
 
 // Twins is what all twins of a column have in common.

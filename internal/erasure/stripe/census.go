@@ -14,7 +14,7 @@ import (
 type holders struct {
 	key                    blob.Key
 	have, damaged, skipped Mask
-	later                  Mask   // among skipped: see wire.ColumnKeys
+	inherited              Mask   // are current, and have lacked the key since their rebuild. An object may need it
 	place                  uint32 // in the log of the first source that has it
 	size                   uint32 // the largest
 }
@@ -111,15 +111,23 @@ func (c *census) list(source int, after, until uint64) error {
 		for _, key := range page.Damaged {
 			c.of(blob.Key(key)).damaged |= me
 		}
-		for _, key := range page.Skipped {
-			c.of(blob.Key(key)).skipped |= me
-		}
-		for _, key := range page.Later {
-			c.of(blob.Key(key)).later |= me
-		}
+		c.noteSkipped(source, &page)
 		if after = page.Next; after == 0 {
 			return nil
 		}
+	}
+}
+
+func (c *census) noteSkipped(source int, page *wire.ColumnKeys) {
+	me, needless := Only(source), slices.Contains(c.Needless, c.sources[source].ID)
+	for _, key := range page.Skipped {
+		h := c.of(blob.Key(key))
+		if h.skipped |= me; !needless {
+			h.inherited |= me & c.current
+		}
+	}
+	for _, key := range page.Later {
+		c.of(blob.Key(key)).inherited &^= me
 	}
 }
 
@@ -175,7 +183,14 @@ func (c *census) isDead(h *holders) bool {
 	// So no excuse counts once all current columns lack the key, and the former columns are too few to give it.
 	hopeless := c.sure() == c.current && c.heardAll() && c.failure == nil && c.positions(h.have&^h.damaged) < int(c.Column.Data)
 	// An ordinary volume also has blobs that have never been fragments.
-	return h.have&c.current == 0 && hopeless || h.have&c.current&^c.ordinary == 0 && c.isRefuted(h)
+	return h.have&c.current == 0 && hopeless && !c.mayReturn(h) || h.have&c.current&^c.ordinary == 0 && c.isRefuted(h)
+}
+
+// mayReturn reports whether the disks that rebuilds have replaced could make a stripe whole again. They may return one by one, so such a
+// key is neither forgotten nor called dead until the rows have been asked: see Job.Needless.
+func (c *census) mayReturn(h *holders) bool {
+	lacking := c.positionsOf(c.heard&c.current&^h.inherited) &^ c.positionsOf(h.have&^h.damaged)
+	return h.inherited != 0 && lacking.Count() <= int(c.Column.Parity)
 }
 
 // sure returns the sources whose lists are complete.
@@ -188,7 +203,7 @@ func (c *census) isRefuted(h *holders) bool {
 
 // isOver reports whether a key needs neither a fragment nor a place among the skipped keys.
 func (c *census) isOver(h *holders) bool {
-	return c.isDead(h) || h.have == 0 && c.heardAll() && c.failure == nil
+	return c.isDead(h) || h.have == 0 && c.heardAll() && c.failure == nil && !c.mayReturn(h)
 }
 
 // isWhole reports whether k positions have a key, intact or not.

@@ -31,6 +31,7 @@ import (
 //	a  it arrives after the first listing      M  its list has too many places, or with S sizes
 //	i  it is listed as damaged, but intact     P  its pages do not end
 //	o  it is an ordinary blob                  D  no read works
+//	                                           J  no object needs its skipped keys
 type columns struct {
 	t         *testing.T
 	job       stripe.Job
@@ -57,6 +58,9 @@ func newColumns(t *testing.T, words string) *columns {
 		s := wire.ColumnSource{ID: 10 + uint32(word[0]-'0'), Server: word, Epoch: 1, Former: strings.Contains(word, "F")}
 		if strings.Contains(word, "N") {
 			s.Epoch = 0
+		}
+		if strings.Contains(word, "J") {
+			c.job.Needless = append(c.job.Needless, s.ID)
 		}
 		if c.job.Sources = append(c.job.Sources, s); strings.Contains(word, "L") {
 			c.job.Local = s

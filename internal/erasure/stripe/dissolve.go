@@ -74,16 +74,14 @@ func (c *census) isOrdinaryBlob(h *holders) bool {
 // mayBeLive reports whether a twin needs a key. All other columns skip a leaked fragment, so their excuses would stop the set for ever.
 // Only a stripe that may still be whole counts.
 func (c *census) mayBeLive(h *holders) bool {
-	// A column that has lacked the key since its rebuild says nothing of the column that it replaced, whose disk may return.
-	telling := c.heard & c.current & (h.have | ^(h.skipped&^h.later | c.unsure))
+	telling := c.heard & c.current & (h.have | ^(h.inherited | c.unsure)) // the others may have replaced a column that has the key
 	k, silent := int(c.Column.Data), Identity(c.Column).Shards()-c.positions(telling)
 	// A damaged fragment also shows that the stripe may be live. It counts unless even the silent columns would leave too few intact ones.
 	intact := h.have &^ h.damaged
 	hopeless := intact&c.current == 0 && c.positions(intact)+silent < k && c.failure == nil
 	failedFormers := (Only(len(c.sources)) - 1) &^ (c.heard | c.current) // they may have what their successors have skipped
-	// Deletions and fs.verify reach only current columns. So a fragment in a former column alone would stop the set without a remedy.
-	isHeld := h.have&c.current != 0 || telling == 0 && !c.heardAll()
-	return isHeld && !hopeless && c.positions(h.have|failedFormers)+silent >= k && !c.isRefuted(h)
+	mayBeWhole := h.have&c.current != 0 && !hopeless && c.positions(h.have|failedFormers)+silent >= k
+	return (mayBeWhole || c.mayReturn(h)) && !c.isRefuted(h)
 }
 
 // Clone appends all fragments of the only source, in the order of its log. The job has no Local.

@@ -16,6 +16,8 @@ type Job struct {
 	ID      blob.VolumeID
 	Column  wire.Column
 	Sources []wire.ColumnSource
+	// Needless has the ids of the current sources whose skipped keys no object needs.
+	Needless []uint32
 	// Local is the column that the job completes. For a rebuild it is the column that the new one replaces on its server, or zero.
 	Local  wire.ColumnSource
 	Reader Reader

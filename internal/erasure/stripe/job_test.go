@@ -189,24 +189,49 @@ func TestTwin(t *testing.T) {
 
 func TestTwinWaitsForTheColumnsThatRebuildsHaveReplaced(t *testing.T) {
 	wantOutcomes(t, twin, map[string]string{
-		"0s 1s 2 3":     "13",
-		"0r 1s 2 3":     "incomplete",
-		"0-U 1s 2 3":    "incomplete",
-		"0s 1s 2U 3":    "13",
-		"0r 1r 2s 3":    "incomplete",
-		"0r 1s 2s 3":    "13",
-		"0r 1r 2r 3d":   "incomplete",
-		"0r 1r 2d 3d":   "13",
-		"0r 1r 2r 3-":   "13", // the object or the leak was deleted
-		"0r 1r 2 3 1F":  "132",
-		"0r 1r 2r 3X":   "incomplete",
-		"0r 1r 2s 3X":   "13",
-		"0r 1N 2r 3r":   "incomplete",
-		"0r 1No 2r 3r":  "13",
-		"0r 1NBe 2r 3r": "13",
-		"0r 1Noe 2r 3r": "incomplete",
-		"0r 1o 2r 3r":   "incomplete",
-		"0r 1No 2N 3r":  "incomplete",
+		"0s 1s 2 3":      "13",
+		"0r 1s 2 3":      "incomplete",
+		"0-U 1s 2 3":     "incomplete",
+		"0s 1s 2U 3":     "13",
+		"0r 1r 2s 3":     "incomplete",
+		"0r 1s 2s 3":     "13",
+		"0r 1r 2r 3d":    "incomplete",
+		"0r 1r 2d 3d":    "13",
+		"0r 1r 2r 3-":    "incomplete",
+		"0r 1rJ 2r 3-":   "13",
+		"0rJ 1s 2 3":     "13",
+		"0r 1s 2d 3":     "incomplete",
+		"0r 1- 2- 3r 1F": "13",
+		"0r 1r 2 3 1F":   "132",
+		"0r 1r 2r 3X":    "incomplete",
+		"0r 1r 2s 3X":    "incomplete",
+		"0r 1s 2s 3X":    "13",
+		"0r 1N 2r 3r":    "incomplete",
+		"0r 1No 2r 3r":   "13",
+		"0r 1NBe 2r 3r":  "13",
+		"0r 1Noe 2r 3r":  "incomplete",
+		"0r 1o 2r 3r":    "incomplete",
+		"0r 1No 2N 3r":   "incomplete",
+	})
+}
+
+func TestKeyIsKeptWhileReplacedDisksCouldGiveItsStripe(t *testing.T) {
+	wantOutcomes(t, rebuild, map[string]string{
+		"1r 2r 3s":           "13 skipped",
+		"1r 2s 3s":           "13",
+		"1r 2rJ 3s":          "13",
+		"1r 2s 3s 2F":        "13 skipped",
+		"1r 2s 3s 2Fd":       "13",
+		"1r 2s 3s 1F":        "13",
+		"1s 2s 3s 1F 2F 3Fr": "13",
+		"0LF 1r 2r 3s":       "123",
+	})
+	wantOutcomes(t, complete, map[string]string{
+		"0Lr 1r 2r 3s":          "skipped",
+		"0Lr 0F 1r 2r 3s":       "skipped",
+		"0LrJ 0F 1rJ 2rJ 3s":    "covered",
+		"0Lr 0F 1r 2s 3s":       "covered",
+		"0Lr 0F 1r 1F 2r 2F 3s": "2 covered",
 	})
 }
 

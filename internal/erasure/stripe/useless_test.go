@@ -33,7 +33,7 @@ func TestTwinAllowsForAFormerColumnThatFails(t *testing.T) {
 	current := Only(0) | Only(1) | Only(2)
 	c := &census{Job: &Job{ID: 1, Column: wire.Column{First: 1, Data: 2, Parity: 1}},
 		sources: []wire.ColumnSource{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 1, Former: true}}, heard: current | Only(3), current: current}
-	h := &holders{have: Only(1), skipped: Only(0) | Only(2), later: Only(0) | Only(2)}
+	h := &holders{have: Only(1), skipped: Only(0) | Only(2)}
 	if c.mayBeLive(h) {
 		t.Error("a leak stops the twin")
 	}

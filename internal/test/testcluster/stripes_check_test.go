@@ -221,3 +221,51 @@ func TestLostStripesAreNeverHealth(t *testing.T) {
 	s.awaitFailure("status", "The last check has found")
 	s.awaitFailure("check", "LOST", "/bkt/gone", "Upload it again")
 }
+
+// One fragment of 2+1 is lost. The other two holders are away one after the other, and each is replaced without that stripe.
+func TestReplacedDisksBringAStripeBackOneByOne(t *testing.T) {
+	t.Parallel()
+	s := startCheckedStore(t)
+	kept, dropped := s.putStriped("kept"), s.putStriped("dropped")
+	first, firstLog := s.holder(kept[0])
+	second, secondLog := s.holder(kept[1])
+	awaitRebuild := func(position int) {
+		testcluster.WaitFor(t, "the column is rebuilt", func() error {
+			set, err := s.client.Columns().Relocate(t.Context(), kept[0].FID.Volume)
+			if err == nil && set.Columns[position].Epoch == 1 {
+				return fmt.Errorf("the set is %+v", set)
+			}
+			return err
+		})
+	}
+	s.remove(dropped[2])
+	s.remove(kept[2])
+	first.Kill()
+	awaitRebuild(0)
+	s.remove(dropped[1])
+	second.Kill()
+	first.Restart()
+	awaitRebuild(1)
+	s.awaitFailure("check", "LOST", "/bkt/kept", "/bkt/dropped")
+	s.awaitFailure("status", "the data of 2 files and objects is lost")
+	second.Restart()
+	for _, c := range kept {
+		testcluster.WaitFor(t, "the fragment is back", func() error {
+			_, err := s.readFragment(c)
+			return err
+		})
+	}
+	s.wantStriped("kept")
+
+	// No deletion reaches the former columns. They go when a check has shown that no object needs them.
+	s.await(http.MethodDelete, "/dropped", "")
+	s.awaitShell(s.m, "fs.verify", "Clean")
+	for _, log := range []string{firstLog, secondLog} {
+		testcluster.WaitFor(t, "the former column is deleted", func() error {
+			if _, err := os.Stat(log); err == nil {
+				return fmt.Errorf("%s is still there", log)
+			}
+			return nil
+		})
+	}
+}

@@ -265,7 +265,7 @@ func (d *setDecision) rebuild(position int, places []*place.Server, sources []wi
 		s.Record = d.Set.With(position, c)
 	}
 	order := ColumnOrder{to.Name, wire.ColumnCommand{Step: wire.StepRebuild, ID: id, Collection: d.Set.Collection, Sources: sources,
-		Column: node.ColumnOf(d.Set, c.Promised, wire.ColumnClosed), Bytes: uint64(d.ColumnBytes()), Reserve: d.needsSuccessor(position)}}
+		Column: node.ColumnOf(d.Set, c.Promised, wire.ColumnClosed), Bytes: uint64(d.ColumnBytes()), Reserve: d.needsSuccessor(position), Needless: d.Needless}}
 	if moves { // deletes wait from now on, because the new column would miss them
 		s.Orders, s.Doing = []ColumnOrder{orderFor(d.Recorded(position), wire.StepClose, wire.ColumnFormer)}, fmt.Sprintf("moving volume %d to %s", id, to.Address)
 	} else {
@@ -292,7 +292,7 @@ func (d *setDecision) complete(position int) {
 	if sources, positions := d.sources(r); !d.isCompared(position) && positions >= d.Set.Scheme.Data {
 		s := d.command(CompleteColumn, r, wire.StepComplete, r.Column.Phase, "checking")
 		s.Orders[0].Sources, s.Orders[0].Class, s.Need = sources, d.repairClass(), &Need{units: CopyUnits / 4, yields: !hasGaps(r)}
-		s.Compared = Comparison{among: d.appearances(), at: d.Now}
+		s.Orders[0].Needless, s.Compared = d.Needless, Comparison{among: d.appearances(), at: d.Now, needless: d.Needless}
 	}
 }
 
@@ -301,5 +301,7 @@ func (d *setDecision) isCompared(position int) bool {
 	last := d.Memory.compared[position]
 	// A comparison that covers a former column reads all fragments. It is not repeated while its result is of no use.
 	outdated := d.Now.Sub(last.at) >= recomparePulses*d.Pulse && (d.allSound() || hasGaps(d.Recorded(position)) || len(last.Covered) == 0)
+	// A verdict of the rows may let a former column go. One that has been withdrawn may not justify a deletion any more.
+	outdated = outdated || !slices.Equal(last.needless, d.Needless)
 	return slices.Equal(last.among, d.appearances()) && !outdated && !d.isUnchecked(position)
 }

@@ -128,7 +128,7 @@ func (d *setDecision) verifyVolumes() {
 func (d *setDecision) order(to state.ServerID, step wire.ColumnStep, position int, epoch uint64) ColumnOrder {
 	sources, _ := d.sources(nil)
 	o := ColumnOrder{to, wire.ColumnCommand{Step: step, ID: uint32(d.Set.VolumeID(position)), Collection: d.Set.Collection, Sources: sources,
-		Column: node.ColumnOf(d.Set, epoch, wire.ColumnFormer), Class: d.EncodingClass()}}
+		Column: node.ColumnOf(d.Set, epoch, wire.ColumnFormer), Class: d.EncodingClass(), Needless: d.Needless}}
 	if d.Missing > 0 {
 		o.Class = d.repairClass()
 	}

@@ -29,6 +29,8 @@ type SetFacts struct {
 	// Volumes has the data positions whose ids have an ordinary volume or ordinary copies, or have had a volume.
 	Volumes map[int]*Facts
 
+	Needless []uint32 // see wire.ColumnCommand
+
 	Twinning bool // a step TwinColumn of this set runs
 	Begun    int  // other sets that dissolve, and are not stuck
 	Waiting  int  // volumes, and twins of other sets, that wait as copies for their encoding
@@ -36,9 +38,10 @@ type SetFacts struct {
 
 // A Comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.
 type Comparison struct {
-	among   []appearance
-	at      time.Time
-	Covered []wire.ColumnSource // the runner fills this in
+	among    []appearance
+	at       time.Time
+	needless []uint32
+	Covered  []wire.ColumnSource // the runner fills this in
 }
 
 // An appearance is a column in one life of its server.

@@ -193,3 +193,19 @@ func (w *setSim) collect() {
 		}
 	}
 }
+
+// check is the verification that follows skipped keys.
+func (w *setSim) check() {
+	w.checked = map[blob.VolumeID]uint64{}
+	if slices.ContainsFunc(w.rows, func(s *simStripe) bool { return w.recorded(s) < s.set.Scheme.Data }) {
+		return
+	}
+	for set := range w.machine.View().Sets() {
+		if slices.ContainsFunc(set.Columns, func(c state.Column) bool { return !c.Ordinary && w.holder(c.Holder).down }) {
+			continue
+		}
+		for position, c := range set.Columns {
+			w.checked[set.VolumeID(position)] = c.Epoch
+		}
+	}
+}

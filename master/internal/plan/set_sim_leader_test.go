@@ -20,6 +20,7 @@ type setLeader struct {
 	began   time.Time
 	memory  map[blob.VolumeID]Memory
 	running []*simSetStep
+	checked map[blob.VolumeID]uint64 // the epochs of the columns at the last check that has missed nothing
 }
 
 type simSetStep struct {
@@ -75,6 +76,9 @@ func (w *setSim) pulse() {
 			w.report(h)
 		}
 	}
+	if w.now.Unix()%7 == 0 {
+		w.check()
+	}
 	if w.tree.Expire(w.now); len(w.tree.Layouts())+len(w.tree.Strays(0)) > 0 {
 		w.failf("a column counts as an ordinary volume")
 	}
@@ -107,6 +111,11 @@ func (w *setSim) facts(c *Cluster, first blob.VolumeID) *SetFacts {
 	f.Volumes, f.All = w.volumeFacts(c, first), view.Sets()
 	if f.Set != nil { // no id is given out twice here, so the operator accepts each guess
 		f.Memory.GivenUp = []uint64{f.Set.ID}
+		for position, c := range f.Set.Columns {
+			if id := f.Set.VolumeID(position); w.checked[id] == c.Epoch {
+				f.Needless = append(f.Needless, uint32(id))
+			}
+		}
 	} else if f.Taken && len(f.Reports) > 0 {
 		f.Removed = []uint64{f.Reports[0].Column.Set}
 	}

@@ -277,7 +277,7 @@ func (w *setSim) run() error {
 func TestSetSimulator(t *testing.T) {
 	seen := map[string]int{}
 	// The kept histories once failed.
-	kept := []uint64{0, 137, 367, 1881, 2347, 731540, 948259671, 948261556, 890985596, 890987683, 31000617, 31003953, 31005569, 31006886}
+	kept := []uint64{0, 137, 367, 1881, 2347, 731540, 948259671, 948261556, 890985596, 890987683, 31000617, 31003953, 31005569, 31006886, 41003882}
 	ranDefault := seeded.Histories{Count: thin.Of(60), Kept: kept}.Run(t, func(t *testing.T, seed uint64) {
 		if err := newSetSim(seed, "", seen).run(); err != nil {
 			t.Error(err)

@@ -51,11 +51,12 @@ func wantGuards(t *testing.T, action Action, facts func() *SetFacts, changes map
 func TestFormerColumnIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 	compare := func(f *SetFacts, epoch uint64) {
 		covered := wire.ColumnSource{ID: 1, Server: "4", Epoch: epoch, Former: true}
-		f.Memory.Note(&Step{Action: CompleteColumn, Compared: Comparison{f.appearances(), f.Now, []wire.ColumnSource{covered}}}, nil)
+		f.Memory.Note(&Step{Action: CompleteColumn, Compared: Comparison{f.appearances(), f.Now, f.Needless, []wire.ColumnSource{covered}}}, nil)
 	}
 	wantGuards(t, DiscardColumn, func() *SetFacts {
 		f := closedSet(5)
 		f.Reports = append(f.Reports, topology.Column{Server: "4", VolumeInfo: wire.VolumeInfo{ID: 1, Column: node.ColumnOf(f.Set, 1, wire.ColumnFormer)}})
+		f.Needless = []uint32{1}
 		compare(f, 1)
 		return f
 	}, map[string]func(*SetFacts){
@@ -65,6 +66,7 @@ func TestFormerColumnIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 		"its successor has a gap":   func(f *SetFacts) { f.Reports[0].Gaps.Lacking = 1 },
 		"another column is shorter": func(f *SetFacts) { f.Reports[1].Short = true },
 		"another column is missing": func(f *SetFacts) { f.Reports = slices.Delete(f.Reports, 1, 2); compare(f, 1) },
+		"an object is missed since": func(f *SetFacts) { f.Needless = nil },
 		"no master knows the set":   func(f *SetFacts) { f.Set = nil },
 	})
 }
@@ -150,6 +152,21 @@ func TestReplacedDiskDoesNotWidenNewSets(t *testing.T) {
 		c.Servers[0].Presence, c.Depleted = presence, presence != place.Ready
 		if s, err := newSet(w, c, []*state.Set{first}); err != nil || s.Scheme.Data != want {
 			t.Errorf("the eighth disk has the presence %d: %+v, %v", presence, s, err)
+		}
+	}
+}
+
+func TestEachJobHearsWhichSkippedKeysAreNeedless(t *testing.T) {
+	for action, cause := range map[Action]func(*SetFacts){
+		CompleteColumn: func(f *SetFacts) { f.Reports[0].Gaps.Skipped = 1 },
+		RebuildColumn:  func(f *SetFacts) { f.Reports = f.Reports[:3] },
+		TwinColumn:     func(f *SetFacts) { f.Flag.Mode = state.Copies },
+	} {
+		f := drainedSet(5)
+		f.Needless = []uint32{1}
+		cause(f)
+		if s := setStepOf(f, action); s == nil || !slices.Equal(s.Orders[len(s.Orders)-1].Needless, f.Needless) {
+			t.Errorf("the step %v is %+v", action, s)
 		}
 	}
 }

@@ -30,7 +30,7 @@ func (s *Sets) gather(servers *plan.Cluster, first blob.VolumeID) *plan.SetFacts
 	view := t.Machine.View()
 	f := &plan.SetFacts{Cluster: servers, First: first, All: view.Sets(), Reports: t.Tree.Columns(first), Claims: t.Ledger.Sum()}
 	if set := view.SetOf(first); set != nil && set.First == first {
-		f.Set = set
+		f.Set, f.Needless = set, t.Needless.In(set)
 	}
 	switch {
 	case f.Set != nil:

@@ -8,6 +8,7 @@ import (
 
 	"weed/internal/blob"
 	"weed/internal/wire"
+	"weed/master/internal/term"
 )
 
 // dropTime is how long skipped keys may wait for the pending deletions of a store. A busy store always has some.
@@ -20,8 +21,8 @@ type skippedKeys struct {
 }
 
 // skippedToken depends only on what the recorded columns report, so a new leader accepts the verifications that were made for the last one.
-func (c *Controller) skippedToken() (token uint64) {
-	view := c.term.Machine.View()
+func (c *Controller) skippedToken() (token uint64, _ map[term.ColumnName]bool) {
+	view, columns := c.term.Machine.View(), map[term.ColumnName]bool{}
 	c.term.Tree.WalkColumns(func(v *wire.VolumeInfo) {
 		if v.Gaps.Skipped == 0 {
 			return
@@ -30,9 +31,29 @@ func (c *Controller) skippedToken() (token uint64) {
 			hash := fnv.New64a()
 			fmt.Fprint(hash, set.ID, v.ID, v.Column.Epoch, v.Gaps.Skipped, v.Gaps.SkippedSum)
 			token += hash.Sum64()
+			columns[term.ColumnName{Set: set.ID, Epoch: v.Column.Epoch, ID: v.ID}] = true
 		}
 	})
-	return token
+	return token, columns
+}
+
+// reviewSkipped notes the token, and tells the planner when no store misses anything after that token. The verdict outlasts later tokens:
+// it concerns the keys that a rebuild has skipped, and those only get fewer within an epoch.
+func (c *Controller) reviewSkipped(all []wire.StoreStatus) {
+	token, columns := c.skippedToken()
+	c.skipped.note(token, c.term.Now())
+	anyJudged, allJudged := false, !slices.ContainsFunc(all, func(s wire.StoreStatus) bool { return len(s.UsedBy) == 0 })
+	for _, u := range c.uses {
+		if u.LostFiles > 0 || u.Unchecked || u.Restoring {
+			c.term.Needless.Replace(nil)
+			return
+		}
+		isEmptied := u.Empty && indexOf(c.book.known(), u.ID) >= 0
+		anyJudged, allJudged = anyJudged || u.Stripes != nil || isEmptied, allJudged && c.skipped.isJudgedBy(&u.StoreReport)
+	}
+	if anyJudged && allJudged {
+		c.term.Needless.Replace(columns)
+	}
 }
 
 func (k *skippedKeys) note(token uint64, now time.Time) {

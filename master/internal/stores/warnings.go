@@ -96,7 +96,7 @@ func (c *Controller) review() {
 			warn(w)
 		}
 	}
-	c.skipped.note(c.skippedToken(), c.term.Now())
+	c.reviewSkipped(all)
 	if owing := c.unverified(all); len(owing) > 0 {
 		warn(warningOf(wire.StoreUnverified, owing))
 	} else if leaked := c.leaked(); leaked > 0 {

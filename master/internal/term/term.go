@@ -24,6 +24,7 @@ type Term struct {
 	Lag       Lag
 	Late      LateServers
 	Newcomers *Newcomers
+	Needless  Needless
 	Meters    Meters
 	Ledger    space.Ledger // the disk space that jobs have reserved
 	census    census
