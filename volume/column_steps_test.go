@@ -158,6 +158,41 @@ func TestTwinWaitsForTheDiskThatARebuildHasReplaced(t *testing.T) {
 	s.ends(s.step(s.serve(vfs.NewMem()), wire.StepTwin, 0, 5, rebuilt), "")
 }
 
+// Both parity columns of 2+2 are older snapshots, and both data columns are rebuilt from them while their disks are away.
+func TestColumnsFromOlderSnapshotsProveNothingUntilACheck(t *testing.T) {
+	s := newTestSet(t, 2, 2, 2)
+	s.close()
+	s.delete(s.stripes[1], 2, 3)
+	source := func(n *node, position int, epoch uint64) wire.ColumnSource {
+		return wire.ColumnSource{ID: uint32(firstColumn + position), Server: n.addr, Epoch: epoch, Former: position < 2 && epoch == 1}
+	}
+	sources, rebuilt := []wire.ColumnSource{source(s.nodes[2], 2, 1), source(s.nodes[3], 3, 1)}, []*node{s.serve(vfs.NewMem()), s.serve(vfs.NewMem())}
+	run := func(step wire.ColumnStep, position int, needless ...uint32) wire.ColumnStatus {
+		status := rebuilt[position].columnStep(step, 2, func(c *wire.ColumnCommand) {
+			c.ID, c.Column = uint32(firstColumn+position), columnOf(2, 2, 2, wire.ColumnClosed)
+			c.Sources, c.Needless, c.Short = sources, needless, len(sources) == 2
+		})
+		s.ends(status, "")
+		return status
+	}
+	for position, n := range rebuilt {
+		run(wire.StepRebuild, position)
+		sources = append(sources, source(n, position, 2))
+	}
+	sources = append(sources, source(s.nodes[0], 0, 1))
+	if got := run(wire.StepComplete, 0); got.Covered != nil {
+		t.Error("the first column that returns may be deleted")
+	}
+	sources = append(sources, source(s.nodes[1], 1, 1))
+	for position, n := range rebuilt {
+		run(wire.StepComplete, position)
+		s.stripes[1].isIn(n, position, "2")
+	}
+	if run(wire.StepComplete, 0, firstColumn, firstColumn+1); rebuilt[0].columnInfo(0).Gaps != (wire.ColumnGaps{}) {
+		t.Error("the doubt outlasts the check")
+	}
+}
+
 func TestColumnWithADestroyedStripeIsNotWrittenAgain(t *testing.T) {
 	s, disk := newTestSet(t, 2, 1, 5), vfs.NewMem()
 	n := s.serve(disk)

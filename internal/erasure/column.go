@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 
 	"weed/internal/blob"
@@ -39,6 +40,9 @@ type ColumnState struct {
 // maxSkipped keeps a stored ColumnState below 1 MiB.
 const maxSkipped = 32 << 10
 
+// UnseenKey stands among the skipped keys for the stripes that all sources of a rebuild may have lost. No stripe has this key.
+const UnseenKey blob.Key = math.MaxUint64
+
 // SkipInRebuild notes the keys that a rebuild could not get.
 func (s *ColumnState) SkipInRebuild(keys []blob.Key) {
 	s.Skipped, s.Later, s.Unsure = slices.Clone(keys[:min(len(keys), maxSkipped)]), 0, len(keys) > maxSkipped
@@ -52,7 +56,7 @@ func (s *ColumnState) SkipInComparison(keys []blob.Key, all bool) {
 	}
 	var early, later []blob.Key
 	for _, key := range keys {
-		if wasUnsure || sinceRebuild[key] {
+		if wasUnsure || sinceRebuild[key] || sinceRebuild[UnseenKey] {
 			early = append(early, key)
 		} else {
 			later = append(later, key)

@@ -50,6 +50,9 @@ func TestColumnRemembersWhichKeysItsRebuildHasSkipped(t *testing.T) {
 	for _, s.Later = range []int{-1, 4} {
 		want("[4 1 5] [] false")
 	}
+	s.SkipInRebuild([]blob.Key{UnseenKey})
+	s.SkipInComparison([]blob.Key{1}, true)
+	want("[1] [] false")
 	s = ColumnState{Unsure: true} // its list was lost
 	s.SkipInComparison([]blob.Key{1}, false)
 	want("[1] [] true")

@@ -148,6 +148,7 @@ type ColumnCommand struct {
 	Twins      Twins          `json:"twins,omitzero"`
 	// Needless has the ids of the recorded columns after whose skipped keys all metadata stores were verified, and missed nothing.
 	Needless []uint32 `json:"needless,omitempty"`
+	Short    bool     `json:"short,omitempty"` // a source of a rebuild is shorter than the masters remember
 }
 
 // Twins is what all twins of a column have in common.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/erasure"
 	"weed/internal/wire"
 )
 
@@ -128,6 +129,9 @@ func (c *census) noteSkipped(source int, page *wire.ColumnKeys) {
 	}
 	for _, key := range page.Later {
 		c.of(blob.Key(key)).inherited &^= me
+	}
+	if h := c.keys[erasure.UnseenKey]; h != nil {
+		c.unsure |= h.inherited
 	}
 }
 

@@ -18,6 +18,8 @@ type Job struct {
 	Sources []wire.ColumnSource
 	// Needless has the ids of the current sources whose skipped keys no object needs.
 	Needless []uint32
+	// Short says that a source is shorter than it once was.
+	Short bool
 	// Local is the column that the job completes. For a rebuild it is the column that the new one replaces on its server, or zero.
 	Local  wire.ColumnSource
 	Reader Reader

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weed/internal/blob"
+	"weed/internal/erasure"
 )
 
 // IncompleteError says that a volume would lack a fragment of a stripe that may be live.
@@ -106,6 +107,11 @@ func (c *census) rehearse(needed func(*holders) bool) (absent []*holders, err er
 
 // rebuild passes the fragments of the wanted keys to use, and returns those that it has left out.
 func (c *census) rebuild(wanted func(*holders) bool, use func(blob.Key, Fragment) error) (absent []*holders, err error) {
+	// In 2+2, both sources may be older snapshots. The new column must not confirm that their newer stripes are dead. The ordinary rules
+	// drop this key as soon as more than m columns can tell.
+	if c.Short {
+		c.of(erasure.UnseenKey)
+	}
 	if absent, err = c.collect(c.inLogOrder(wanted), true, use); err != nil {
 		return nil, err
 	}

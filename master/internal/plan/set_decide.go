@@ -266,6 +266,7 @@ func (d *setDecision) rebuild(position int, places []*place.Server, sources []wi
 	}
 	order := ColumnOrder{to.Name, wire.ColumnCommand{Step: wire.StepRebuild, ID: id, Collection: d.Set.Collection, Sources: sources,
 		Column: node.ColumnOf(d.Set, c.Promised, wire.ColumnClosed), Bytes: uint64(d.ColumnBytes()), Reserve: d.needsSuccessor(position), Needless: d.Needless}}
+	order.Short = d.count(func(i int) bool { return d.isReported(i) && d.Recorded(i).Short }) > 0
 	if moves { // deletes wait from now on, because the new column would miss them
 		s.Orders, s.Doing = []ColumnOrder{orderFor(d.Recorded(position), wire.StepClose, wire.ColumnFormer)}, fmt.Sprintf("moving volume %d to %s", id, to.Address)
 	} else {

@@ -209,7 +209,7 @@ func (simReader) Buffer(bytes int) ([]byte, func(), error) {
 func (w *setSim) obey(o ColumnOrder) (status wire.ColumnStatus, err error) {
 	h, id := w.holder(o.Server), blob.VolumeID(o.ID)
 	c := w.reach(o.Server, id, o.Column.Epoch, stripe.Read)
-	job := &stripe.Job{ID: id, Column: o.Column, Sources: o.Sources, Needless: o.Needless, Reader: simReader{w}}
+	job := &stripe.Job{ID: id, Column: o.Column, Sources: o.Sources, Needless: o.Needless, Short: o.Short, Reader: simReader{w}}
 	switch {
 	case h.down:
 		err = errSim

@@ -170,3 +170,13 @@ func TestEachJobHearsWhichSkippedKeysAreNeedless(t *testing.T) {
 		}
 	}
 }
+
+func TestRebuildHearsOfASourceThatHasBecomeShorter(t *testing.T) {
+	for _, short := range []bool{false, true} {
+		f := closedSet(5)
+		f.Reports, f.Reports[1].Short = f.Reports[:2], short
+		if s := setStepOf(f, RebuildColumn); s == nil || s.Orders[0].Short != short {
+			t.Errorf("with short = %t the step is %+v", short, s)
+		}
+	}
+}

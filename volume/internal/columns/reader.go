@@ -37,11 +37,11 @@ var (
 // reader is the stripe.Reader of one job. It reads the column of its own server without the network.
 type reader struct {
 	columnclient.Reader
-	w        *Worker
-	column   wire.Column
-	local    wire.ColumnSource
-	needless []uint32              // see stripe.Job. Only the leader knows that
-	advance  func(bytes int) error // nil for a job that no master watches
+	w       *Worker
+	column  wire.Column
+	local   wire.ColumnSource
+	command wire.ColumnCommand    // zero for a job that no master has asked for
+	advance func(bytes int) error // nil for a job that no master watches
 	// metSlowRead earns patience even before the first fragment, which may be near a bad sector. A dead disk fails at once.
 	metSlowRead bool
 }
@@ -52,7 +52,8 @@ func (w *Worker) newReader(ctx context.Context, column wire.Column, class iosche
 
 // job returns a job without its Append.
 func (r *reader) job(id blob.VolumeID, sources []wire.ColumnSource) *stripe.Job {
-	return &stripe.Job{ID: id, Column: r.column, Sources: sources, Needless: r.needless, Local: r.local, Reader: r, Retries: r.retries}
+	return &stripe.Job{ID: id, Column: r.column, Sources: sources, Local: r.local, Reader: r, Retries: r.retries,
+		Needless: r.command.Needless, Short: r.command.Short}
 }
 
 // retries is stripe.Job.Retries.

@@ -65,7 +65,7 @@ func (w *Worker) run(ctx context.Context, step *steps.Step, c *wire.ColumnComman
 	name := nameOf(blob.VolumeID(c.ID), c.Column)
 	class, _ := iosched.ParseClass(c.Class)
 	r := w.newReader(ctx, c.Column, class)
-	r.advance, r.needless = step.Advance, c.Needless
+	r.advance, r.command = step.Advance, *c
 	r.Reach = func(s wire.ColumnSource, request func(string) error) error {
 		return request(w.node.AddressOf(replication.Server(s.Server)))
 	}
