@@ -181,3 +181,15 @@ func TestColumnAllocatesAheadOnLargeDisks(t *testing.T) {
 		}
 	}
 }
+
+func TestFormerColumnGivesUpAFragmentButDoesNotConfirmThat(t *testing.T) {
+	v, _ := columnSetOn(t, vfs.NewMem()).CreateColumn(1, "", testColumn)
+	v.PutFragment(fragmentOf(1, 999), v.Column().Epoch)
+	v.Advance(wire.ColumnFormer)
+	var lost storage.LiveNeedle
+	lost.Key = 1
+	lost.Offset, _ = v.OffsetOf(1)
+	if err := v.GiveUp(&lost); !errors.Is(err, stripe.ErrFormer) || v.Status().Live != 0 {
+		t.Errorf("%d fragments are left: %v", v.Status().Live, err)
+	}
+}

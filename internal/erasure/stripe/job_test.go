@@ -222,6 +222,7 @@ func TestKeyIsKeptWhileReplacedDisksCouldGiveItsStripe(t *testing.T) {
 		"1r 2rJ 3s":          "13",
 		"1r 2s 3s 2F":        "13 skipped",
 		"1r 2s 3s 2Fd":       "13",
+		"1r 2r 3s 1F-":       "13 skipped",
 		"1r 2s 3s 1F":        "13",
 		"1s 2s 3s 1F 2F 3Fr": "13",
 		"0LF 1r 2r 3s":       "123",

@@ -210,3 +210,25 @@ func decideCode(f *Facts) Outlook {
 	d.tendCode()
 	return d.Outlook
 }
+
+// Three plain copies survive more than their shards of 2+1, and three servers have no place for 2+2.
+func TestUnusableShardsAreGivenUpOnlyIfAllGuardsHold(t *testing.T) {
+	for obstacle, change := range map[string]func(*Facts){
+		"":                         func(*Facts) {},
+		"a member uses them":       func(f *Facts) { f.Members[0] = codedFacts().Members[0] },
+		"disks are joining":        func(f *Facts) { f.Growing = true },
+		"the store is nearly full": func(f *Facts) { f.Tight = true },
+		"a shard is being rebuilt": func(f *Facts) { f.Shards[1].Damaged, f.Memory.Vacuum = true, true },
+	} {
+		f, coded := factsOf("a1 a1 a1", "002", "auto"), codedFacts()
+		f.Volume.Erasure, f.Shards = coded.Volume.Erasure, coded.Shards
+		for i := range f.Members {
+			f.Members[i].CompactFloor, f.Members[i].CompactRevision = 1<<20, 1
+		}
+		change(f)
+		o := decideCode(f)
+		if slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Doing == "giving up shards that no member may use" }) != (obstacle == "") {
+			t.Errorf("with the obstacle %q: %+v", obstacle, o)
+		}
+	}
+}
