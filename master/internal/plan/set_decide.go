@@ -286,7 +286,9 @@ func (d *setDecision) repairClass() string {
 // complete has a column fetch the fragments that it lacks, and find out which former columns have nothing more to give.
 func (d *setDecision) complete(position int) {
 	r := d.Recorded(position)
-	if r == nil || d.needsSuccessor(position) || d.isSound(position) && r.Gaps.Skipped == 0 && len(d.formers(position)) == 0 {
+	// A column that has never heard of a skipped key lacks it, too, and has to fetch it when a disk brings its stripe back.
+	skipping := d.count(func(i int) bool { return d.isReported(i) && d.Recorded(i).Gaps.Skipped > 0 })
+	if r == nil || d.needsSuccessor(position) || d.isSound(position) && skipping == 0 && len(d.formers(position)) == 0 {
 		return
 	}
 	d.Unfinished = true

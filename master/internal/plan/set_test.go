@@ -180,3 +180,11 @@ func TestRebuildHearsOfASourceThatHasBecomeShorter(t *testing.T) {
 		}
 	}
 }
+
+func TestAllColumnsAreComparedWhileOneSkipsKeys(t *testing.T) {
+	f := closedSet(4)
+	f.Reports[3].Gaps.Skipped = 1
+	if steps := DecideSet(f).Steps; len(steps) != 4 || slices.ContainsFunc(steps, func(s Step) bool { return s.Action != CompleteColumn }) {
+		t.Errorf("the steps are %+v", steps)
+	}
+}
