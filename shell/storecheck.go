@@ -75,6 +75,7 @@ type storeReport struct {
 	columns     map[blob.VolumeID]bool // only the filer can tell whether their damage is a loss
 	lostLines   spool                  // all lost files and objects, and the lost blobs without a name
 	damaged     bool                   // a scrub may repair some of the faults
+	badFragment bool                   // one can't be read
 	columnsAway bool                   // so a stripe that has too few fragments may get enough again
 	mayBeBack   bool                   // a copy that is missing may have some of LostBlobs
 }
@@ -204,6 +205,10 @@ func (r *storeReport) write(w io.Writer) error {
 	listErr := r.lostLines.each(func(line string) { fmt.Fprintln(w, "Lost:", line) })
 	if r.damaged {
 		fmt.Fprintln(w, "To repair damage from the other copies:", r.style.Command("weed shell -c 'volume.check -scrub'"))
+	}
+	if r.badFragment && r.Verdict == verdictDegraded { // no object needs a fragment that the other columns can't give
+		fmt.Fprintln(w, "Pieces that stay damaged after that are left from deleted objects. This deletes them, but spares recent uploads, so repeat it later:",
+			r.style.Command("weed shell -c 'fs.verify -fix'"))
 	}
 	if r.LeakBytes > 0 {
 		fmt.Fprintf(w, "No file or object uses %s. To free that space: %s\n", size(uint64(r.LeakBytes)), r.style.Command("weed shell -c 'fs.verify -fix'"))

@@ -59,3 +59,19 @@ func TestCheckStartsScrubsOfCopiesThatDiffer(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckNamesTheRemedyForDamagedPiecesOfDeletedObjects(t *testing.T) {
+	for _, want := range []struct {
+		verdict    string
+		set        uint64
+		unreadable int
+		advice     bool
+	}{{verdictDegraded, 7, 1, true}, {verdictLost, 7, 1, false}, {verdictIncomplete, 7, 1, false}, {verdictDegraded, 0, 1, false}, {verdictDegraded, 7, 0, false}} {
+		c, v, text := storeCheck{report: storeReport{Verdict: want.verdict}}, new(client.Volume), new(strings.Builder)
+		v.Column.Set = want.set
+		c.noteRead(v, &client.VolumeFsck{}, want.unreadable)
+		if err := c.report.write(text); err != nil || strings.Contains(text.String(), "fs.verify -fix") != want.advice {
+			t.Errorf("%+v: %v\n%s", want, err, text)
+		}
+	}
+}

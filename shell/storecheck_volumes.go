@@ -147,6 +147,7 @@ func (c *storeCheck) noteRead(v *client.Volume, read *client.VolumeFsck, lost in
 			addFind(&r.Unchecked, fmt.Sprintf("Volume %d on %s was not read to its end: %s", v.ID, at.Server, at.Error))
 		}
 	}
+	r.badFragment = r.badFragment || lost > 0 && isColumn(v)
 	r.mayBeBack = r.mayBeBack || lost > 0 && !isColumn(v) && len(lacksOf(v)) > 0
 	if read.Count > 0 {
 		r.damaged = r.damaged || read.Count > lost*len(read.Copies) || len(v.Shards()) > 0 || isColumn(v)

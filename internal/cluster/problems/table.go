@@ -226,7 +226,7 @@ var table = []row{
 		command: "weed check"},
 	{kind: EmptyServerDown, weight: Error, origin: ofItsServer,
 		what: "The {role} {server} is down.",
-		then: "It holds no blobs, and is forgotten after an hour."},
+		then: "It is forgotten after an hour. Keep its disks while any object is reported as lost or unchecked."},
 
 	// Somebody should look.
 	{kind: ServersSlow, weight: Warning, unsafe: true,
