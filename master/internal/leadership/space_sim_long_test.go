@@ -122,6 +122,23 @@ func TestDrainNeedsSpaceForShards(t *testing.T) {
 	}
 }
 
+// As above, but the data is in stripes, which become copies only on their way to shards.
+func TestDrainOfStripesNeedsSpaceForShards(t *testing.T) {
+	t.Parallel()
+	machines := [][]int64{{12, 12, 16, 4, 2, 2}}
+	s := simRun{stripes: true}.start(t, 2, sizeLimit(100, machines), func(*node.Config) {}, machines...)
+	s.fillTo(s.usable() * 72 / 100)
+	if err := s.drain(s.disks[5]); !errors.Is(err, node.ErrNoSpace) {
+		t.Fatalf("%v\n%s", err, s)
+	}
+	s.remove(0.6)
+	s.rest()
+	if err := s.drain(s.disks[5]); err != nil {
+		t.Fatalf("%v\n%s", err, s)
+	}
+	s.wantWhole()
+}
+
 // TestSpaceSim lets random stores fill, lose, gain and give up disks, and restores them. What the masters accept must end, and what they promise must fit.
 func TestSpaceSim(t *testing.T) {
 	t.Parallel()

@@ -26,7 +26,7 @@ type future struct {
 	encodes bool
 	shards  int64 // the size of the shards that are replaced because they have too little parity
 	live    int64 // the data in these shards
-	recoded int64 // the data of the coded volumes that need another scheme
+	recoded int64 // the data of the coded volumes and sets that need another scheme
 }
 
 // open gives a future its account and its layouts.

@@ -64,7 +64,11 @@ func (u *future) countSet(f *SetFacts) {
 	if f.Set.Scheme.Parity < f.Set.Placement.Copies()-1 {
 		u.shards, u.live = u.shards+int64(size), u.live+int64(f.DataBytes())
 	}
-	if f.MustDissolve() || u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
+	dissolves := f.MustDissolve()
+	if dissolves && f.policy().Mode != state.Copies { // each column waits for the encoding of the last ones, so its data can't stay in copies
+		u.recoded += int64(f.DataBytes())
+	}
+	if dissolves || u.encodes && f.count(leaves) > 0 && len(f.Set.Columns) <= u.account.Servers() {
 		u.account.Rewrite(f.DataBytes(), whole)
 	} else {
 		u.account.Keep(f.storedBytes(), garbage*uint64(f.Set.Scheme.Data)/uint64(max(len(whole), 1)), whole)
