@@ -75,7 +75,7 @@ type storeReport struct {
 	columns     map[blob.VolumeID]bool // only the filer can tell whether their damage is a loss
 	lostLines   spool                  // all lost files and objects, and the lost blobs without a name
 	damaged     bool                   // a scrub may repair some of the faults
-	badFragment bool                   // one can't be read
+	badFragment bool                   // a column has a fragment that can't be read
 	columnsAway bool                   // so a stripe that has too few fragments may get enough again
 	mayBeBack   bool                   // a copy that is missing may have some of LostBlobs
 }
