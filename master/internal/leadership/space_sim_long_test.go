@@ -139,6 +139,21 @@ func TestDrainOfStripesNeedsSpaceForShards(t *testing.T) {
 	s.wantWhole()
 }
 
+// Four disks are left for 3+1, but on three machines. The small machine can't take the larger shards of 2+1.
+func TestDrainOfAMachineNeedsSpaceForShards(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 1, 100, []int64{4, 2}, []int64{8}, []int64{20}, []int64{16})
+	s.fillTo(s.usable() * 55 / 100)
+	if err := s.drain(s.disks[2]); !errors.Is(err, node.ErrNoSpace) {
+		t.Fatalf("%v\n%s", err, s)
+	}
+	s.remove(0.5)
+	s.rest()
+	if err := s.drain(s.disks[2]); err != nil {
+		t.Fatalf("%v\n%s", err, s)
+	}
+}
+
 // TestSpaceSim lets random stores fill, lose, gain and give up disks, and restores them. What the masters accept must end, and what they promise must fit.
 func TestSpaceSim(t *testing.T) {
 	t.Parallel()

@@ -26,7 +26,7 @@ type future struct {
 	encodes bool
 	shards  int64 // the size of the shards that are replaced because they have too little parity
 	live    int64 // the data in these shards
-	recoded int64 // the data of the coded volumes and sets that need another scheme
+	recoded int64 // the data of the coded volumes and sets that need new shards
 }
 
 // open gives a future its account and its layouts.
@@ -80,12 +80,10 @@ func (u *future) count(f *Facts) {
 		u.recoded += int64(live)
 	case f.first(func(m *Member) bool { return m.Reported && m.Code == 0 }) != nil:
 		rewrites = policy.Mode != state.Copies
-	case code.Scheme.Shards() <= u.account.Servers():
+	case f.anyDraining(code.Holders): // even with enough servers, their machines may allow only a narrower scheme
+		rewrites, u.recoded = true, u.recoded+int64(live)
+	case code.Scheme.Shards() <= u.account.Servers(): // else a lost shard has no place
 		rewrites = slices.ContainsFunc(code.Holders, isOutside) // it gets that shard elsewhere, which takes as much as a new code
-	default: // a lost shard has no place, but a drain narrows the scheme
-		if rewrites = f.anyDraining(code.Holders); rewrites {
-			u.recoded += int64(live)
-		}
 	}
 	if rewrites && (u.encodes || code.ID == 0) {
 		u.account.Rewrite(live, pieces)
