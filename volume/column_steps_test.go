@@ -176,6 +176,7 @@ func TestColumnsFromOlderSnapshotsProveNothingUntilACheck(t *testing.T) {
 		return status
 	}
 	for position, n := range rebuilt {
+		s.ends(s.step(n, wire.StepDiscard, position, 1), "") // this request waits for the start of the server
 		run(wire.StepRebuild, position)
 		sources = append(sources, source(n, position, 2))
 	}

@@ -76,6 +76,10 @@ func (m *Memory) Note(s *Step, err error) {
 	case s.Action == CompleteColumn && err == nil:
 		all := map[int]Comparison{} // earlier facts keep their map
 		maps.Copy(all, m.compared)
+		// A column has come or gone since those comparisons. It may have given fragments to this column, even if it is gone again.
+		maps.DeleteFunc(all, func(_ int, other Comparison) bool {
+			return !other.at.After(s.Compared.at) && !slices.Equal(other.among, s.Compared.among)
+		})
 		all[s.Position], m.compared = s.Compared, all
 	case s.Action == Compact:
 		m.compacted, m.rewrites, m.Vacuum = err == nil, err != nil, false

@@ -188,3 +188,20 @@ func TestAllColumnsAreComparedWhileOneSkipsKeys(t *testing.T) {
 		t.Errorf("the steps are %+v", steps)
 	}
 }
+
+func TestColumnIsComparedAgainAfterAFormerColumnHasComeAndGone(t *testing.T) {
+	f := closedSet(5)
+	f.Reports[1].Gaps.Skipped = 1
+	for _, s := range DecideSet(f).Steps {
+		f.Memory.Note(&s, nil)
+	}
+	if s := setStepOf(f, CompleteColumn); s != nil {
+		t.Fatalf("a comparison is repeated: %+v", s)
+	}
+	f.addColumn("4", 1, wire.ColumnFormer)
+	f.Memory.Note(setStepOf(f, CompleteColumn), nil) // only its successor gets its turn
+	f.Reports = f.Reports[:4]
+	if !slices.ContainsFunc(DecideSet(f).Steps, func(s Step) bool { return s.Action == CompleteColumn && s.Position == 1 }) {
+		t.Error("the column with skipped keys does not look for them")
+	}
+}
