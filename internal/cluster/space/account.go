@@ -94,6 +94,16 @@ func finalSpare(d *wire.Disk, limitBytes uint64, encodes bool) int64 {
 	return min(spareOf(d), final)
 }
 
+// ReserveGrowth returns the spare bytes that some disks lose to their reserves when they get pieces of coded volumes of a size.
+func ReserveGrowth(disks []wire.Disk, volumeBytes uint64) (bytes int64) {
+	for i := range disks {
+		if d := &disks[i]; inService(d) {
+			bytes += spareOf(d) - finalSpare(d, volumeBytes, true)
+		}
+	}
+	return bytes
+}
+
 // Has reports whether a server is in the account.
 func (a *Account) Has(server string) bool {
 	_, has := a.byName[server]

@@ -160,6 +160,17 @@ func TestSpaceSim(t *testing.T) {
 	seeded.Histories{Count: 2, Workers: runtime.GOMAXPROCS(0)}.Run(t, liveRandomly)
 }
 
+// The new disk is a little smaller than the full disk of its machine. It seems large enough only while it keeps no reserve.
+func TestDrainAllowsForTheReserveOfAnEmptyDisk(t *testing.T) {
+	t.Parallel()
+	s := newSimStore(t, 1, 80, []int64{20}, []int64{20}, []int64{20}, []int64{20})
+	s.fill()
+	s.add(s.disks[0].machine, 19)
+	if err := s.drain(s.disks[0]); !errors.Is(err, node.ErrNoSpace) {
+		t.Fatalf("%v\n%s", err, s)
+	}
+}
+
 func liveRandomly(t *testing.T, seed uint64) {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	count, losses, sizes := 5+rng.IntN(*simDisks-4), 1+rng.IntN(2), []int64{2, 4, 8, 12, 16, 20}

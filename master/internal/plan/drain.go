@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"weed/internal/cluster/space"
 	"weed/internal/text/amount"
 	"weed/master/internal/node"
 	"weed/master/internal/place"
@@ -40,6 +41,9 @@ type drainCheck struct {
 // Paused drains are left out. failed has the servers whose drains can't finish.
 func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Facts], begun bool) (failed map[state.ServerID]bool, err error) {
 	check := drainCheck{failed: map[state.ServerID]bool{}, narrows: map[state.ServerID]bool{}}
+	if !begun {
+		c.growReserves(units)
+	}
 	for _, f := range units {
 		copies, shards := f.layers(nil)
 		for _, p := range slices.Concat(copies.pieces, shards.pieces) {
@@ -69,6 +73,19 @@ func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Fac
 		err = fmt.Errorf("%w for %d of the %d volumes on %s, such as %s: %s", node.ErrNoSpace, check.homeless, check.volumes, strings.Join(check.on, ", "), check.example, check.advice)
 	}
 	return check.failed, err
+}
+
+// growReserves allows for the reserve of an empty disk, which grows with its first coded volume. Otherwise a drain would pause just then.
+func (c *Cluster) growReserves(units []*Facts) {
+	var largest uint64
+	for _, f := range units {
+		if f.Volume.Coding().Code.ID != 0 {
+			largest = max(largest, f.liveBytes())
+		}
+	}
+	for _, s := range c.Servers {
+		s.Free.Spare -= space.ReserveGrowth(s.Disks, largest)
+	}
 }
 
 func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], sets []*SetFacts, begun bool) error {
