@@ -192,8 +192,8 @@ func (s *sim) configure(c *simCopy, wish Config) {
 		}
 		s.transmit(x.index, -1, func() {
 			s.happen(event{server: x, life: life, do: func() {
-				if s.memory.life != masters {
-					return // the answer is lost with who gave it
+				if s.memory.life != masters || x.copies[v.index] != c {
+					return // the response is lost with the masters that gave it, or with the copy that has asked
 				}
 				s.logf("%s v%d: is told of %+v", x.id, v.id, config)
 				c.do(c.group.Configured(config, x.clock()))
@@ -253,8 +253,9 @@ func (x *simServer) heartbeat() {
 			config, life, masters := c.volume.config, x.life, s.memory.life
 			s.transmit(-1, x.index, func() {
 				s.happen(event{server: x, life: life, do: func() {
-					if s.memory.life == masters {
-						c.do(c.group.Configured(config, x.clock()))
+					// A server finds the copy by its volume id. The reported copy may have been deleted, and another created since.
+					if now := x.copies[c.volume.index]; now != nil && s.memory.life == masters {
+						now.do(now.group.Configured(config, x.clock()))
 					}
 				}})
 			})

@@ -65,7 +65,7 @@ func TestSim(t *testing.T) {
 	var mu sync.Mutex
 	var stats simStats
 	// In history 488, a primary that had missed an epoch refused a put that was committed.
-	seeded.Histories{Count: thin.Of(400), Kept: []uint64{488, 1054852}, Workers: runtime.GOMAXPROCS(0)}.Run(t, func(t *testing.T, seed uint64) {
+	seeded.Histories{Count: thin.Of(400), Kept: []uint64{488, 1054852, 710001059}, Workers: runtime.GOMAXPROCS(0)}.Run(t, func(t *testing.T, seed uint64) {
 		var trace io.Writer
 		if *simVerbose {
 			trace = t.Output()
