@@ -31,7 +31,7 @@ import (
 //	a  it arrives after the first listing      M  its list has too many places, or with S sizes
 //	i  it is listed as damaged, but intact     P  its pages do not end
 //	o  it is an ordinary blob                  D  no read works
-//	                                           J  no object needs its skipped keys
+//	t  its pairs are cut short                 J  no object needs its skipped keys
 type columns struct {
 	t         *testing.T
 	job       stripe.Job
@@ -140,6 +140,8 @@ func (c *columns) Read(key blob.Key, readings []stripe.Reading, _ bool) {
 			r.Cookie++
 		case is("o"):
 			r.Pairs = nil
+		case is("t"):
+			r.Pairs = r.Pairs[:len(r.Pairs)-9]
 		case is("p"):
 			r.Pairs[2]++
 		}

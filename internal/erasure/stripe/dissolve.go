@@ -1,6 +1,7 @@
 package stripe
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math"
@@ -55,7 +56,7 @@ func (j *Job) checkTwin(lacks func(blob.Key) bool) error {
 	return nil
 }
 
-// isOrdinaryBlob reports whether a key has never belonged to a stripe. Columns may skip such a key, and no check would remove it.
+// isOrdinaryBlob reports whether a key has never belonged to a stripe. In 2+1, it would seem live beside one silent or read-only column.
 func (c *census) isOrdinaryBlob(h *holders) bool {
 	if h.have&^c.ordinary != 0 || h.have.Count() != 1 {
 		return false
@@ -64,11 +65,7 @@ func (c *census) isOrdinaryBlob(h *holders) bool {
 		return true
 	}
 	pairs, err := c.readPairs(h.have.First(), h)
-	if err != nil {
-		return false
-	}
-	_, err = HeaderIn(pairs, h.key, c.Column)
-	return err != nil
+	return err == nil && !bytes.Contains(pairs, []byte(Pair)) // a damaged header still belongs to a fragment
 }
 
 // mayBeLive reports whether a twin needs a key. All other columns skip a leaked fragment, so their excuses would stop the set for ever.

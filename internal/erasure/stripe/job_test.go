@@ -207,6 +207,7 @@ func TestTwinWaitsForTheColumnsThatRebuildsHaveReplaced(t *testing.T) {
 		"0r 1r 2s 3X":    "incomplete",
 		"0r 1s 2s 3X":    "13",
 		"0r 1N 2r 3r":    "incomplete",
+		"0r 1Nt 2r 3r":   "incomplete",
 		"0r 1No 2r 3r":   "13",
 		"0r 1NBe 2r 3r":  "13",
 		"0r 1Noe 2r 3r":  "incomplete",
