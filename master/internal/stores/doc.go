@@ -6,4 +6,7 @@
 // That is enough here: running servers report their stores again, and a lost record costs only a refusal or a warning.
 //
 // A record also names the collections that hold locked S3 versions (locks.go). Such a change is exchanged before it is acknowledged.
+//
+// The reports also tell the planner when no object needs the keys that rebuilds have skipped (skipped.go). A store that has neither a record
+// nor a running server is not asked.
 package stores
