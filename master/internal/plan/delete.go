@@ -239,7 +239,7 @@ func (d *setDecision) isSpareColumn(r *topology.Column) bool {
 	}
 	// The proof that a key is dead rests on the other columns. So they all have to be sound.
 	return d.allSound() && !d.needsSuccessor(position) && d.isCompared(position) &&
-		slices.Contains(d.Memory.compared[position].Covered, wire.ColumnSource{ID: r.ID, Server: r.Server, Epoch: r.Column.Epoch, Former: true})
+		slices.Contains(d.Memory.compared[position].covered, wire.ColumnSource{ID: r.ID, Server: r.Server, Epoch: r.Column.Epoch, Former: true})
 }
 
 // Masters that have lost their records, or were set back, give out volume ids again. So a volume id never justifies the deletion of

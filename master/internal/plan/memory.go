@@ -78,7 +78,7 @@ func (m *Memory) Note(s *Step, err error) {
 		maps.Copy(all, m.compared)
 		// A column has come or gone since those comparisons. It may have given fragments to this column, even if it is gone again.
 		maps.DeleteFunc(all, func(_ int, other Comparison) bool {
-			return !other.at.After(s.Compared.at) && !slices.Equal(other.among, s.Compared.among)
+			return !other.began.After(s.Compared.began) && !slices.Equal(other.among, s.Compared.among)
 		})
 		all[s.Position], m.compared = s.Compared, all
 	case s.Action == Compact:

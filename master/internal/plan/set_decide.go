@@ -295,7 +295,7 @@ func (d *setDecision) complete(position int) {
 	if sources, positions := d.sources(r); !d.isCompared(position) && positions >= d.Set.Scheme.Data {
 		s := d.command(CompleteColumn, r, wire.StepComplete, r.Column.Phase, "checking")
 		s.Orders[0].Sources, s.Orders[0].Class, s.Need = sources, d.repairClass(), &Need{units: CopyUnits / 4, yields: !hasGaps(r)}
-		s.Orders[0].Needless, s.Compared = d.Needless, Comparison{among: d.appearances(), at: d.Now, needless: d.Needless}
+		s.Orders[0].Needless, s.Compared = d.Needless, Comparison{among: d.appearances(), began: d.Now, needless: d.Needless}
 	}
 }
 
@@ -303,7 +303,7 @@ func (d *setDecision) complete(position int) {
 func (d *setDecision) isCompared(position int) bool {
 	last := d.Memory.compared[position]
 	// A comparison that covers a former column reads all fragments. It is not repeated while its result is of no use.
-	outdated := d.Now.Sub(last.at) >= recomparePulses*d.Pulse && (d.allSound() || hasGaps(d.Recorded(position)) || len(last.Covered) == 0)
+	outdated := d.Now.Sub(last.ended) >= recomparePulses*d.Pulse && (d.allSound() || hasGaps(d.Recorded(position)) || len(last.covered) == 0)
 	// A verdict of the rows may let a former column go. One that has been withdrawn may not justify a deletion any more.
 	outdated = outdated || !slices.Equal(last.needless, d.Needless)
 	return slices.Equal(last.among, d.appearances()) && !outdated && !d.isUnchecked(position)

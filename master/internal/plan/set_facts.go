@@ -38,10 +38,15 @@ type SetFacts struct {
 
 // A Comparison is the result of wire.StepComplete. It holds for as long as the same columns are there.
 type Comparison struct {
-	among    []appearance
-	at       time.Time
-	needless []uint32
-	Covered  []wire.ColumnSource // the runner fills this in
+	among        []appearance
+	began, ended time.Time
+	needless     []uint32
+	covered      []wire.ColumnSource
+}
+
+// End takes the result. Its age counts from now: a spinning disk may need longer to read a full column than a result is trusted.
+func (c *Comparison) End(now time.Time, covered []wire.ColumnSource) {
+	c.ended, c.covered = now, covered
 }
 
 // An appearance is a column in one life of its server.

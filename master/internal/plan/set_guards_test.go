@@ -167,7 +167,7 @@ func TestOnlyFormerColumnsAreDeleted(t *testing.T) {
 		f.addColumn("4", 1, wire.ColumnFormer)
 		f.addColumn("4", 1, wire.ColumnFormer)
 		f.Reports[0].Column.Phase, f.Reports[5].ID = phase, 9 // no position of this set
-		f.Memory.compared = map[int]Comparison{0: {f.appearances(), f.Now, nil, []wire.ColumnSource{{ID: 1, Server: server, Epoch: epoch, Former: true}}}}
+		f.Memory.compared = map[int]Comparison{0: {f.appearances(), f.Now, f.Now, nil, []wire.ColumnSource{{ID: 1, Server: server, Epoch: epoch, Former: true}}}}
 		return f
 	}
 	if setStepOf(covering("0", 2, wire.ColumnClosed), DiscardColumn) != nil || setStepOf(covering("4", 1, wire.ColumnFormer), DiscardColumn) != nil {

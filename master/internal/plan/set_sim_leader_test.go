@@ -237,7 +237,7 @@ func (w *setSim) send(s *simSetStep) bool {
 		return true
 	}
 	memory := w.memory[s.facts.First]
-	if s.Compared.Covered = status.Covered; err != nil && o.Builds() {
+	if s.Compared.End(w.now, status.Covered); err != nil && o.Builds() {
 		err = &PartError{err, o.Server}
 	}
 	memory.Note(&s.Step, err)

@@ -51,7 +51,7 @@ func wantGuards(t *testing.T, action Action, facts func() *SetFacts, changes map
 func TestFormerColumnIsDeletedOnlyIfAllGuardsHold(t *testing.T) {
 	compare := func(f *SetFacts, epoch uint64) {
 		covered := wire.ColumnSource{ID: 1, Server: "4", Epoch: epoch, Former: true}
-		f.Memory.Note(&Step{Action: CompleteColumn, Compared: Comparison{f.appearances(), f.Now, f.Needless, []wire.ColumnSource{covered}}}, nil)
+		f.Memory.Note(&Step{Action: CompleteColumn, Compared: Comparison{f.appearances(), f.Now, f.Now, f.Needless, []wire.ColumnSource{covered}}}, nil)
 	}
 	wantGuards(t, DiscardColumn, func() *SetFacts {
 		f := closedSet(5)
@@ -203,5 +203,16 @@ func TestColumnIsComparedAgainAfterAFormerColumnHasComeAndGone(t *testing.T) {
 	f.Reports = f.Reports[:4]
 	if !slices.ContainsFunc(DecideSet(f).Steps, func(s Step) bool { return s.Action == CompleteColumn && s.Position == 1 }) {
 		t.Error("the column with skipped keys does not look for them")
+	}
+}
+
+func TestFormerColumnIsDeletedAfterALongComparison(t *testing.T) {
+	f := closedSet(5)
+	f.addColumn("4", 1, wire.ColumnFormer)
+	s := setStepOf(f, CompleteColumn)
+	f.Now = f.Now.Add(2 * recomparePulses * f.Pulse)
+	s.Compared.End(f.Now, []wire.ColumnSource{{ID: 1, Server: "4", Epoch: 1, Former: true}})
+	if f.Memory.Note(s, nil); setStepOf(f, DiscardColumn) == nil {
+		t.Errorf("the steps are %+v", DecideSet(f).Steps)
 	}
 }

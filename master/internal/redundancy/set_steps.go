@@ -57,7 +57,8 @@ func (s *Sets) sendAll(step *plan.Step) error {
 		case err != nil || !s.c.askForReports([]state.ServerID{o.Server}):
 			return cmp.Or(err, errNoReport)
 		}
-		sum, step.Compared.Covered = status.Sum, status.Covered
+		sum = status.Sum
+		step.Compared.End(s.c.term.Now(), status.Covered)
 	}
 	return nil
 }
