@@ -214,21 +214,32 @@ func decideCode(f *Facts) Outlook {
 // Three plain copies survive more than their shards of 2+1, and three servers have no place for 2+2.
 func TestUnusableShardsAreGivenUpOnlyIfAllGuardsHold(t *testing.T) {
 	for obstacle, change := range map[string]func(*Facts){
-		"":                         func(*Facts) {},
-		"a member uses them":       func(f *Facts) { f.Members[0] = codedFacts().Members[0] },
-		"disks are joining":        func(f *Facts) { f.Growing = true },
-		"the store is nearly full": func(f *Facts) { f.Tight = true },
-		"a shard is being rebuilt": func(f *Facts) { f.Shards[1].Damaged, f.Memory.Vacuum = true, true },
+		"":                          func(f *Facts) { f.Servers[2].Free.Spare = 1000 }, // a plain copy needs no further space
+		"all members use them":      func(f *Facts) { useCode(f.Members) },
+		"a copy needs the reserve":  func(f *Facts) { useCode(f.Members[:1]); f.Servers[0].Free.Spare = 1000 },
+		"too few shards are intact": func(f *Facts) { useCode(f.Members[:1]); f.Shards = f.Shards[:1] },
+		"disks are joining":         func(f *Facts) { f.Growing = true },
+		"the store is nearly full":  func(f *Facts) { f.Tight = true },
+		"a shard is being rebuilt":  func(f *Facts) { f.Shards[1].Damaged, f.Memory.Vacuum = true, true },
 	} {
-		f, coded := factsOf("a1 a1 a1", "002", "auto"), codedFacts()
-		f.Volume.Erasure, f.Shards = coded.Volume.Erasure, coded.Shards
-		for i := range f.Members {
-			f.Members[i].CompactFloor, f.Members[i].CompactRevision = 1<<20, 1
+		for switched := range 3 {
+			f, coded := factsOf("a1 a1 a1", "002", "auto"), codedFacts()
+			f.Volume.Erasure, f.Shards = coded.Volume.Erasure, coded.Shards
+			for i := range f.Members {
+				f.Members[i].CompactFloor, f.Members[i].CompactRevision = 1<<20, 1
+			}
+			useCode(f.Members[:switched])
+			change(f)
+			o := decideCode(f)
+			if slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Doing == "giving up shards that survive less than its copies" }) != (obstacle == "") {
+				t.Errorf("with %d coded members and the obstacle %q: %+v", switched, obstacle, o)
+			}
 		}
-		change(f)
-		o := decideCode(f)
-		if slices.ContainsFunc(o.Steps, func(s Step) bool { return s.Doing == "giving up shards that no member may use" }) != (obstacle == "") {
-			t.Errorf("with the obstacle %q: %+v", obstacle, o)
-		}
+	}
+}
+
+func useCode(members Members) {
+	for i := range members {
+		members[i].VolumeInfo = codedFacts().Members[0].VolumeInfo
 	}
 }

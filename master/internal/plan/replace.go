@@ -78,13 +78,19 @@ func (c *coded) replace() (ending bool) {
 			c.compact(again)
 			return true
 		}
-		// Such shards only take space. Their duplicates can't be deleted either, because no member confirms the holders.
-		if allPlain && c.Wait == ForOperator && c.keepsCopies() && len(c.Steps) == 0 {
-			c.compact("giving up shards that no member may use")
+		if c.Wait == ForOperator && c.returnsToCopies() && len(c.Steps) == 0 {
+			c.compact("giving up shards that survive less than its copies")
 			return true
 		}
 	}
 	return false
+}
+
+// returnsToCopies reports whether a volume for which no better code fits gives up a switch to its shards that can't be finished. A plain member
+// never confirms the holders, so duplicates would stay for ever, and could block a drain. The copies stay, so they may not use a disk's reserve.
+func (c *coded) returnsToCopies() bool {
+	return c.keepsCopies() && c.plainSource() != nil &&
+		c.all(func(m *Member) bool { return m.Code == 0 || c.free(c.Server(m.Name)).Takes(int64(c.liveBytes())) })
 }
 
 // spansDrain reports whether a holder is being drained, and the other servers are too few for the scheme.

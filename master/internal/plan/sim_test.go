@@ -480,7 +480,7 @@ func (s *sim) checkRest() error {
 func TestSimulator(t *testing.T) {
 	thin.Omit(t)
 	seen := map[string]int{}
-	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{223, 0, 948259766, 948259903, 948261570, 948262091, 948265150, 524151844}}.Run(t, func(t *testing.T, seed uint64) {
+	ranDefault := seeded.Histories{Count: 150, Kept: []uint64{223, 0, 948259766, 948259903, 948261570, 948262091, 948265150, 524151844, 209630523}}.Run(t, func(t *testing.T, seed uint64) {
 		s := newSim(seed, decideCode, seen)
 		if err := s.run(); err != nil {
 			t.Fatalf("%v\n%s\n%s", err, strings.Join(s.trace[max(0, len(s.trace)-25):], "\n"), &s.world)
