@@ -22,10 +22,21 @@ func (v *Volume) Column() wire.Column { return stripe.Describe(v.ColumnState()) 
 
 // CreateColumn is storage.Store.CreateColumn.
 func (s *Set) CreateColumn(id blob.VolumeID, collection string, c wire.Column) (*Volume, error) {
-	return s.create(id, func() (*storage.Volume, error) {
+	v, err := s.create(id, func() (*storage.Volume, error) {
 		return s.Store.CreateColumn(id, collection, erasure.ColumnState{Column: stripe.Identity(c), Phase: uint8(cmp.Or(c.Phase, wire.ColumnOpen))})
 	})
+	if err == nil {
+		v.ConfirmColumn()
+	}
+	return v, err
 }
+
+// ConfirmColumn notes that the masters have created or reopened a column, or have it on record. The note is not stored, because a disk may
+// return as an older snapshot.
+func (v *Volume) ConfirmColumn() { v.confirmed.Store(true) }
+
+// IsConfirmedColumn reports whether ConfirmColumn was called since the column's files were opened.
+func (v *Volume) IsConfirmedColumn() bool { return v.confirmed.Load() }
 
 // PutFragment is Put for a column in an epoch. It also has the errors of stripe.Admit and stripe.CheckFragment.
 func (v *Volume) PutFragment(n *storage.Needle, epoch uint64) error {
@@ -153,6 +164,7 @@ func (v *Volume) ReopenColumn(epoch, next uint64) error {
 		if err := stripe.AdmitReopening(v.Column(), epoch, next); err != nil {
 			return err
 		}
+		v.ConfirmColumn()
 		return v.ChangeColumn(func(s *erasure.ColumnState) bool {
 			s.Reopened, s.Phase = next, uint8(wire.ColumnOpen)
 			return true

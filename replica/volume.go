@@ -27,6 +27,7 @@ type Volume struct {
 	evicted     atomic.Bool  // see Set.Evict: whatever its group decides from now on has no effect
 	joinsLate   atomic.Bool  // see Set.Join
 	renewable   atomic.Bool  // see AllowRenewal
+	confirmed   atomic.Bool  // see ConfirmColumn
 	movingUntil atomic.Int64 // an Instant until which its member keeps its promises without a writer: see Set.Move
 	unflushed   atomic.Bool  // checksums of the only copy wait for the clock
 

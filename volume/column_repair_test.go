@@ -451,3 +451,39 @@ func TestColumnListsItsKeysInPages(t *testing.T) {
 		t.Errorf("%d keys are skipped; unsure is %v", len(state.Skipped), state.Unsure)
 	}
 }
+
+func TestColumnFromADiskTakesPutsOnlyIfTheMastersKnowIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*fakeMaster)
+		status int
+	}{
+		"on record":              {func(*fakeMaster) {}, 201},
+		"its set is deleted":     {func(m *fakeMaster) { m.set = nil }, 503},
+		"its set has dissolved":  {func(m *fakeMaster) { m.set, m.locations["10"] = nil, []string{"this:1"} }, 503},
+		"another set has its id": {func(m *fakeMaster) { m.set.Set++ }, 503},
+		"it was replaced":        {func(m *fakeMaster) { m.set.Columns[0].Epoch++ }, 503},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newTestSet(t, 2, 1, 1)
+			for _, n := range s.nodes {
+				n.stop()
+			}
+			s.master.mu.Lock()
+			s.master.set = &wire.SetLocation{Set: s.column.Set, First: firstColumn, Data: 2, Parity: 1, Columns: []wire.ColumnLocation{{Epoch: 1}, {}, {}}}
+			c.change(s.master)
+			s.master.mu.Unlock()
+			n := s.serve(s.disks[0])
+			stripeOf(s.column, 2, noise(1000, 1)).put(n, 0).want(c.status)
+			s.stripes[0].isIn(n, 0, "1")
+			if v, _ := n.node.Volume(firstColumn); v.IsConfirmedColumn() != (c.status == 201) {
+				t.Errorf("the column is confirmed: %t", v.IsConfirmedColumn())
+			}
+
+			// The masters record a reopening only afterwards.
+			n.postJSON(wire.PathColumn, wire.ColumnCommand{Step: wire.StepReopen, ID: firstColumn, Column: s.column, Next: 5}).want(200)
+			eventually(t, "the reopening", func() bool { return n.columnInfo(0).Column.Epoch == 5 })
+			next := stripeOf(s.column, 3, noise(1000, 2))
+			n.do("PUT", next.path(0), string(next.fragments[0]), wire.HeaderColumn, "5", "Seaweed-Stripe", next.header).want(201)
+		})
+	}
+}

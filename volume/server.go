@@ -144,7 +144,7 @@ func (s *Server) assemble() {
 	}
 	s.blobs = blobapi.New(blobapi.Config{
 		URL: cfg.URL, FileSizeLimitBytes: cfg.FileSizeLimitBytes, ReadRedirect: cfg.ReadRedirect, Proxy: proxy, FixOrientation: cfg.FixOrientation,
-		Budget: s.budget, Images: s.images,
+		Budget: s.budget, Images: s.images, ConfirmColumn: s.columns.Confirm,
 		CodedBuffers: semaphore.NewWeighted(cfg.UploadBudgetBytes / 4 / blobapi.CodedBufferBytes),
 	}, s.node, s.beat, healer, &s.metrics.Counters)
 	s.pages = adminapi.Pages(adminapi.Config{

@@ -16,6 +16,7 @@ var (
 	ErrOtherColumn = errors.New("this server does not have that column in that epoch: ask a master for the set")
 	ErrClosed      = errors.New("the column is closed: ask a master for another set")
 	ErrFormer      = errors.New("another column is replacing this one: try again")
+	ErrUnconfirmed = errors.New("the masters have not confirmed this column since its disk was opened: ask a master for a set")
 	ErrFragment    = errors.New("the fragment does not belong in this column")
 )
 

@@ -27,6 +27,7 @@ type simColumn struct {
 	stored    erasure.ColumnState // only its skipped keys
 	twin      bool
 	members   []state.ServerID // once the twin is released
+	knownIn   uint64           // the last life of its server in which the masters had its set
 }
 
 func newSimColumn(c wire.Column) *simColumn {
@@ -54,7 +55,7 @@ type simDisk map[blob.VolumeID]*simColumn
 func (d simDisk) clone() simDisk {
 	next := simDisk{}
 	for id, c := range d {
-		next[id] = &simColumn{c.Column, maps.Clone(c.fragments), maps.Clone(c.damaged), map[blob.Key]bool{}, c.length, c.result, c.stored, c.twin, c.members}
+		next[id] = &simColumn{c.Column, maps.Clone(c.fragments), maps.Clone(c.damaged), map[blob.Key]bool{}, c.length, c.result, c.stored, c.twin, c.members, c.knownIn}
 	}
 	return next
 }
@@ -94,6 +95,9 @@ func (w *setSim) reach(server state.ServerID, id blob.VolumeID, epoch uint64, op
 func (w *setSim) put(at state.Column, id blob.VolumeID, key blob.Key, f stripe.Fragment) bool {
 	c := w.reach(at.Holder, id, at.Epoch, stripe.Put)
 	if c == nil || c.check(id, key, f) != nil {
+		return false
+	}
+	if w.isRemoved(blob.VolumeID(c.First)) && c.knownIn != w.holder(at.Holder).life { // see stripe.ErrUnconfirmed
 		return false
 	}
 	if before, has := c.fragments[key]; has && w.bug != keysAreOverwritten {

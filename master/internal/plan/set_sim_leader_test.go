@@ -65,6 +65,11 @@ func (w *setSim) loseRecords() {
 func (w *setSim) report(h *simHolder) bool {
 	if !h.down {
 		w.tree.Heartbeat(w.now, h.heartbeat())
+		for id, c := range h.disk {
+			if c.knownIn != h.life && w.machine.View().SetOf(id) != nil {
+				c.knownIn = h.life
+			}
+		}
 	}
 	return !h.down
 }

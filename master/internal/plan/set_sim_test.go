@@ -297,7 +297,7 @@ func TestSetSimulator(t *testing.T) {
 
 func TestSetSimulatorFindsPlantedBugs(t *testing.T) {
 	thin.Omit(t)
-	firstSeeds := map[setBug]uint64{formersGoUncompared: 585, putsIgnoreFences: 67, twinsSkipKeys: 255, copiesGoUncounted: 1411} // where a rare bug was last found. That only saves time
+	firstSeeds := map[setBug]uint64{formersGoUncompared: 666, putsIgnoreFences: 67, twinsSkipKeys: 255, copiesGoUncounted: 1487} // where a rare bug was last found. That only saves time
 	for _, bug := range []setBug{quorumIsEnough, keysAreOverwritten, rowsShareAStripe, fragmentsMatchByOffset, repairDeletesSkippedKeys,
 		computedBytesGoUnverified, ordinaryRequestsPass, putsIgnoreFences, silentSourcesSeemEmpty, formersGoUncompared, returnsGoUnnoticed,
 		twinsSkipKeys, copiesGoUncounted} {

@@ -32,6 +32,9 @@ type Config struct {
 	Images *imaging.Workers
 
 	CodedBuffers *semaphore.Weighted // counts buffers of CodedBufferBytes, for blobs in shards
+
+	// ConfirmColumn returns why an open column takes no put. It may ask the masters.
+	ConfirmColumn func(*replica.Volume) error
 }
 
 // Masters is the contact of this server with the masters.

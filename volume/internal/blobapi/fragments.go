@@ -71,6 +71,9 @@ func (s *Handler) putFragment(ctx *fasthttp.RequestCtx, path []byte) error {
 	if err == nil {
 		err = s.admit(v, &p, false)
 	}
+	if err == nil {
+		err = s.cfg.ConfirmColumn(v)
+	}
 	if err != nil {
 		return err
 	}

@@ -20,23 +20,14 @@ import (
 	"weed/volume/internal/steps"
 )
 
-// errNotRecorded keeps an earlier column from repairing itself. It is only a source.
-var errNotRecorded = errors.New("the masters have another column on record")
-
 // ownJob returns a job whose sources are the other columns that the masters have on record.
 func (w *Worker) ownJob(ctx context.Context, v *replica.Volume, class iosched.Class) (*stripe.Job, *reader, error) {
-	within, cancel := context.WithTimeout(ctx, core.FetchTimeout)
-	defer cancel()
-	set, err := w.node.Client.Columns().Relocate(within, v.ID())
+	set, err := w.recordOf(ctx, v)
 	if err != nil {
-		return nil, nil, fmt.Errorf("find the other columns: %w", err)
-	}
-	own := v.Column()
-	if set == nil || set.Set != own.Set || set.Columns[uint32(v.ID())-set.First].Epoch != own.Epoch || own.Phase == wire.ColumnFormer {
-		return nil, nil, errNotRecorded
+		return nil, nil, err
 	}
 	others := slices.DeleteFunc(columnclient.Sources(set), func(s wire.ColumnSource) bool { return s.ID == uint32(v.ID()) || s.Server == "" })
-	r := w.newReader(ctx, own, class)
+	r := w.newReader(ctx, v.Column(), class)
 	return r.jobFor(v, others), r, nil
 }
 

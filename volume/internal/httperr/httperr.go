@@ -72,7 +72,7 @@ const lostText = "too few shards of this erasure-coded volume can be read: erasu
 // Blameless are the errors with a status of 5xx that a client can get from a store that serves all other clients. The client has
 // written a wrong manifest, is too quick, or insists on a volume that the masters no longer give out.
 var Blameless = []error{ErrChunk, imaging.ErrBusy, storage.ErrFull, storage.ErrNoSpace, storage.ErrReadOnly, storage.ErrClosed, ErrDiskOut,
-	stripe.ErrClosed, stripe.ErrFormer}
+	stripe.ErrClosed, stripe.ErrFormer, stripe.ErrUnconfirmed}
 
 // Table maps kinds of errors to answers.
 var Table = httpx.ErrorTable{
@@ -85,6 +85,7 @@ var Table = httpx.ErrorTable{
 	{Kind: stripe.ErrOtherColumn, Status: fasthttp.StatusConflict, Refusal: wire.RefusedOtherColumn},
 	{Kind: stripe.ErrClosed, Status: fasthttp.StatusServiceUnavailable, Refusal: wire.RefusedVolumeFull, RetryAfterSeconds: 1},
 	{Kind: stripe.ErrFormer, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 5},
+	{Kind: stripe.ErrUnconfirmed, Status: fasthttp.StatusServiceUnavailable, RetryAfterSeconds: 1},
 	{Kind: storage.ErrColumn, Status: fasthttp.StatusForbidden},
 	{Kind: ErrKey, Status: fasthttp.StatusBadRequest},
 	{Kind: ErrAbandoned, Status: fasthttp.StatusRequestTimeout},
