@@ -19,6 +19,10 @@ import (
 // Filers delete half-written stripes meanwhile.
 const recomparePulses = 60
 
+// waitsForCheck is the text of Outlook.Waits while a former column may be needed for a skipped key.
+const waitsForCheck = "its old pieces stay while an incomplete large object may need them. Start all filers and gateways, and run weed check. " +
+	"If that names objects, bring back the missing disks, or delete those objects"
+
 type setDecision struct {
 	*SetFacts
 	Outlook
@@ -292,6 +296,9 @@ func (d *setDecision) complete(position int) {
 		return
 	}
 	d.Unfinished = true
+	if skipping > 0 && len(d.formers(position)) > 0 && d.Missing == 0 && !d.dissolves { // otherwise a drain has a better reason to give
+		d.Waits = waitsForCheck
+	}
 	if sources, positions := d.sources(r); !d.isCompared(position) && positions >= d.Set.Scheme.Data {
 		s := d.command(CompleteColumn, r, wire.StepComplete, r.Column.Phase, "checking")
 		s.Orders[0].Sources, s.Orders[0].Class, s.Need = sources, d.repairClass(), &Need{units: CopyUnits / 4, yields: !hasGaps(r)}

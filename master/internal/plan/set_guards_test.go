@@ -334,3 +334,16 @@ func TestColumnThatHangsHoldsNoRebuildUp(t *testing.T) {
 		t.Error("k closed columns are not enough")
 	}
 }
+
+func TestKeptFormerColumnHasAReason(t *testing.T) {
+	wantOnlyIf(t, func(f *SetFacts) bool { return DecideSet(f).Waits == waitsForCheck }, func() *SetFacts {
+		f := closedSet(5)
+		f.addColumn("4", 1, wire.ColumnFormer)
+		f.Reports[1].Gaps.Skipped = 1
+		return f
+	}, setChanges{
+		"no key is skipped":         func(f *SetFacts) { f.Reports[1].Gaps.Skipped = 0 },
+		"there is no former column": func(f *SetFacts) { f.Reports = f.Reports[:4] },
+		"a repair comes first":      func(f *SetFacts) { f.Reports[2].Gaps.Lacking = 1 },
+	})
+}
