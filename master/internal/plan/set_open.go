@@ -58,7 +58,21 @@ func (w SetWish) Schemes(c *Cluster, all iter.Seq[*state.Set]) []state.Scheme {
 	case c.Depleted && i > 0 && schemes[i] != widest && slices.Contains(r.Narrowed(schemes[i-1]), schemes[i]):
 		i-- // a disk that was dead from the start is not on record
 	}
-	return r.Narrowed(schemes[i])
+	if c.Depleted || slices.ContainsFunc(c.Servers, func(s *place.Server) bool { return s.Presence == place.Away || s.Suspect }) {
+		return r.Narrowed(schemes[i])
+	}
+	return withLeaner(r.Narrowed(schemes[i]), schemes[i+1:])
+}
+
+// withLeaner puts a scheme of smaller stores before the narrow scheme that has the same data and more parity: 3+1 before 3+2. A disk that
+// is only full is no reason for that parity, and a small sixth disk would otherwise lower the capacity of five large disks.
+func withLeaner(narrowed, smaller []state.Scheme) []state.Scheme {
+	for i := 1; i < len(narrowed); i++ {
+		if lean := (state.Scheme{Data: narrowed[i].Data, Parity: narrowed[i].Parity - 1}); slices.Contains(smaller, lean) {
+			return slices.Insert(narrowed, i, lean)
+		}
+	}
+	return narrowed
 }
 
 // hasSlotsToSpare reports whether a new set leaves some slots on a server: for small objects, for degraded writes and for repairs.

@@ -20,7 +20,7 @@ func newSet(w SetWish, c *Cluster, others []*state.Set) (*state.Set, error) {
 
 func TestSchemeOfANewSet(t *testing.T) {
 	for name, c := range map[string]struct {
-		disks                 string // each is up, dead, full, suspect, being vacuumed, or has never reported
+		disks                 string // each is up, dead, away, full, suspect, being vacuumed, or has never reported
 		losses                uint8
 		policy, earlier, want string
 	}{
@@ -36,6 +36,11 @@ func TestSchemeOfANewSet(t *testing.T) {
 		"a full disk":           {"uuuuuuuf", 2, "auto", "6+2", "5+2"},
 		"a disk hangs":          {"uuuuuuus", 2, "auto", "6+2", "5+2"},
 		"a tight store vacuums": {"uuuuuuuv", 2, "auto", "6+2", ""},
+		"the sixth is full":     {"uuuuuf", 1, "auto", "4+2", "3+1"},
+		"and two may fail":      {"uuuuuf", 2, "auto", "4+2", "3+2"},
+		"the sixth is dead":     {"uuuuud", 1, "auto", "4+2", "3+2"},
+		"the sixth is away":     {"uuuuua", 1, "auto", "4+2", "3+2"},
+		"the sixth hangs":       {"uuuuus", 1, "auto", "4+2", "3+2"},
 		"one of four":           {"uuud", 1, "auto", "3+1", "2+1"},
 		"one of three":          {"uud", 1, "auto", "2+1", ""},
 		"no better than copies": {"uuuudd", 1, "auto", "4+2", ""},
@@ -48,6 +53,8 @@ func TestSchemeOfANewSet(t *testing.T) {
 			switch c.disks[i] {
 			case 'd':
 				s.Presence = place.Gone
+			case 'a':
+				s.Presence = place.Away
 			case 'f':
 				s.Free.Spare = -1
 			case 's':
