@@ -42,7 +42,8 @@ func (d *decision) encode() {
 	primary := &d.Members[0]
 	dirty := float64(primary.DeletedByteCount) > mostKeptGarbage*float64(primary.SizeBytes) || primary.tailBytes() > primary.SizeBytes/slack
 	switch {
-	case !ok:
+	case !ok: // other volumes would otherwise put their shards into the reserve, and count on space that never comes
+		d.frees = d.Wait != ForOperator
 	case d.heldBySnapshots(code.Holders) != "":
 		d.Waits, d.frees = d.heldBySnapshots(code.Holders), false
 	case !d.record.Sealed:

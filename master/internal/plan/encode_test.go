@@ -83,3 +83,26 @@ func TestEncodingDoesNotFillADiskWithSnapshots(t *testing.T) {
 		}
 	}
 }
+
+// The copy keeps that disk below its reserve, so no coded volume there could be vacuumed.
+func TestShardReplacesACopyOnAFullDisk(t *testing.T) {
+	for server, fits := range []bool{true, true, false} { // two members, and a holder
+		f := factsOf("a1 a1 a1", "001", "auto")
+		f.Servers[server].Free = space.Free{Spare: -900 << 10, Work: 600 << 10, Volume: 1 << 20}
+		if o := Decide(f); (len(o.Steps) > 0) != fits || (len(o.Frees) > 0) != fits {
+			t.Errorf("server %d is full: %+v", server, o)
+		}
+	}
+}
+
+func TestVacuumedVolumeUsesTheReserveAtOnce(t *testing.T) {
+	f := factsOf("a1 a1 a1", "001", "auto")
+	f.Volume.Erasure, f.Servers[2].Free = &state.Erasure{Sealed: true}, space.Free{Work: 600 << 10, Frees: 1 << 20, Volume: 1 << 20}
+	if o := Decide(f); o.Wait != ForSpace || len(o.Frees) == 0 {
+		t.Errorf("a first encoding does not wait: %+v", o)
+	}
+	f.Volume.Erasure.Code.Scheme = state.Scheme{Data: 2, Parity: 1}
+	if o := Decide(f); len(o.Steps) == 0 {
+		t.Errorf("the encoding after a vacuum waits: %+v", o)
+	}
+}

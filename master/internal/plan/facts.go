@@ -37,7 +37,7 @@ type Facts struct {
 	Impatient bool
 	Turn      bool   // another volume may be compacted or encoded now
 	MayExpand bool   // few enough volumes wait as copies for their next encoding
-	Alone     bool   // no other volume waits so
+	Alone     bool   // no other volume waits so, unless no scheme fits it
 	NewCode   uint64 // a random id, which is odd: see provisional
 }
 

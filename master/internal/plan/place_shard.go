@@ -48,7 +48,8 @@ func (f *Facts) choose() (state.Code, error) {
 	fewest := 0
 	for _, scheme := range schemes {
 		holders, err := f.holdersFor(scheme, false)
-		if !mayFit(err) && f.isExpanded() && scheme == f.Volume.Coding().Code.Scheme {
+		// Such a volume does not wait for other volumes, because they would take the space of its old shards.
+		if (!mayFit(err) || errors.Is(err, errSpaceTaken)) && f.isExpanded() && scheme == f.Volume.Coding().Code.Scheme {
 			holders, err = f.holdersFor(scheme, true)
 		}
 		if mayFit(err) {

@@ -13,8 +13,10 @@ func (f *Facts) free(s *place.Server) space.Free { return s.Free.With(f.Others.O
 
 // freeAfter is free for the volume's next code, which replaces its plain copies and its shards.
 func (f *Facts) freeAfter(s *place.Server) space.Free {
-	return f.free(s).With(space.Claim{Frees: f.plainBytesOn(s) + f.shardBytesOn(s)})
+	return f.free(s).With(space.Claim{Frees: f.replacedBytesOn(s)})
 }
+
+func (f *Facts) replacedBytesOn(s *place.Server) int64 { return f.plainBytesOn(s) + f.shardBytesOn(s) }
 
 func (f *Facts) shardBytesOn(s *place.Server) (bytes int64) {
 	for _, listed := range f.Shards {
@@ -32,9 +34,9 @@ func (f *Facts) isExpanded() bool {
 }
 
 // keepsShard reports whether a server has the space for a shard of the next code in the end. A shard that replaces a larger shard
-// always fits, or a full disk could never be vacuumed.
+// or a plain copy always fits, or a full disk could never be vacuumed.
 func (f *Facts) keepsShard(s *place.Server, bytes int64) bool {
-	return bytes+f.marginOn(s) <= f.freeAfter(s).Final() || bytes <= f.shardBytesOn(s)
+	return bytes+f.marginOn(s) <= f.freeAfter(s).Final() || bytes <= f.replacedBytesOn(s)
 }
 
 // marginOn returns what new shards leave on a disk that is much smaller than the others, until the whole store is nearly full. Its
@@ -49,7 +51,7 @@ func (f *Facts) marginOn(s *place.Server) int64 {
 // mayKeepShard is keepsShard if the running jobs fail, or have been counted twice. With borrows, the reserve counts too.
 func (f *Facts) mayKeepShard(s *place.Server, bytes int64, borrows bool) bool {
 	r := f.freeAfter(s).With(space.Claim{Takes: -f.Others.On(string(s.Name)).Takes})
-	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.shardBytesOn(s) || borrows && r.Passes(bytes-r.Frees) && f.sparesRepair(s, bytes)
+	return bytes+f.marginOn(s) <= r.Final() || bytes <= f.replacedBytesOn(s) || borrows && r.Passes(bytes-r.Frees) && f.sparesRepair(s, bytes)
 }
 
 // sparesRepair reports whether the lost pieces that wait for a server still fit there, if so many bytes stay in its reserve.

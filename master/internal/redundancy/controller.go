@@ -41,6 +41,7 @@ type Controller struct {
 
 	turns    keys                         // volumes that are being compacted, or have a draft
 	expanded keys                         // volumes that have had shards, and have plain copies again
+	stranded keys                         // those of them for which no scheme fits, although no encoding runs
 	logged   map[string]time.Time         // reasons, and when they were last met
 	joined   map[state.ServerID]time.Time // when servers that name a machine were first seen
 	// crampedSince is zero unless volumes wait for space, and no encoding runs.
@@ -51,7 +52,8 @@ type Controller struct {
 // New returns the controller of a term. disksMissing reports whether a machine has a disk on which no volume server can run.
 func New(t *term.Term, rc *recovery.Controller, g *groups.Controller, disksMissing func() bool) *Controller {
 	c := &Controller{term: t, recovery: rc, groups: g, disksMissing: disksMissing, units: map[key]*unit{},
-		failed: map[blob.VolumeID]plan.Transfer{}, turns: keys{}, expanded: keys{}, logged: map[string]time.Time{}, joined: map[state.ServerID]time.Time{},
+		failed: map[blob.VolumeID]plan.Transfer{}, turns: keys{}, expanded: keys{}, stranded: keys{},
+		logged: map[string]time.Time{}, joined: map[state.ServerID]time.Time{},
 		news: news{due: make(chan struct{}, 1), ids: keys{}}, agenda: newAgenda(),
 		handovers: handovers{ordered: map[blob.VolumeID]handover{}}}
 	for s := range t.Machine.View().Servers() {

@@ -97,7 +97,7 @@ func (c *Controller) survey() *plan.Cluster {
 func (c *Controller) gather(servers *plan.Cluster, id blob.VolumeID) *plan.Facts {
 	t, f := c.term, &plan.Facts{Cluster: servers, ID: id, NewCode: c.term.Random() | 3}
 	f.Turn, f.MayExpand = len(c.turns) < servers.Turns, len(c.expanded) < servers.MostExpanded()
-	f.Alone, f.Others = len(c.expanded) == 0, t.Ledger.Beside(id)
+	f.Alone, f.Others = len(c.expanded) == len(c.stranded), t.Ledger.Beside(id)
 	f.Impatient = !c.crampedSince.IsZero() && servers.Now.Sub(c.crampedSince) >= patiencePulses*t.Cfg.Pulse
 	if u := c.units[volumeKey(id)]; u != nil {
 		f.Memory = u.memory

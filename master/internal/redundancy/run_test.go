@@ -35,6 +35,26 @@ func TestEncodingReservesSpaceUntilItsShardsAreBuilt(t *testing.T) {
 	wantReserved("after the build", 0)
 }
 
+func TestVacuumsDoNotWaitForAVolumeWithoutAScheme(t *testing.T) {
+	_, c, _ := closedSet(t, 1)
+	servers := c.look()
+	for i, step := range []struct {
+		plan.Outlook
+		alone bool
+	}{
+		{plan.Outlook{Expanded: true, Wait: plan.ForSpace}, false},
+		{plan.Outlook{Expanded: true, Wait: plan.ForOperator}, true},
+		{plan.Outlook{Expanded: true, Wait: plan.ForSpace}, true}, // it is patient again, and has no more space than before
+		{plan.Outlook{Expanded: true}, false},
+		{plan.Outlook{Wait: plan.ForOperator}, true},
+	} {
+		c.noteEncoding(c.gather(servers, 8), &plan.Outlook{}, &step.Outlook)
+		if alone := c.gather(servers, 9).Alone; alone != step.alone {
+			t.Errorf("after outlook %d, another volume is alone: %t", i, alone)
+		}
+	}
+}
+
 // closedSet records a set of 2+1 on servers that have reported. Only the first two have their columns, with so many fragments.
 func closedSet(t *testing.T, fragments uint64) (*termtest.Fixture, *Controller, *state.Set) {
 	f := termtest.New(t)

@@ -210,10 +210,14 @@ func (c *Controller) examine(servers *plan.Cluster, k key) *decision {
 
 // noteEncoding accounts for the plain copies that shards are to replace.
 func (c *Controller) noteEncoding(f *plan.Facts, before, o *plan.Outlook) {
-	if c.expanded[volumeKey(f.ID)] && !o.Expanded {
+	// If clients have taken the space of a volume's old shards, only the vacuums of other volumes bring it back. So those must not wait for it.
+	k := volumeKey(f.ID)
+	stranded := o.Expanded && (o.Wait == plan.ForOperator || o.Wait != 0 && c.stranded[k])
+	if c.expanded[k] && !o.Expanded || stranded && !c.stranded[k] {
 		c.noteFreed()
 	}
-	c.expanded.put(volumeKey(f.ID), o.Expanded)
+	c.expanded.put(k, o.Expanded)
+	c.stranded.put(k, stranded)
 	c.term.Ledger.Set(space.Waiting, f.ID, o.Frees)
 	if frees := len(o.Frees) > 0; frees != (len(before.Frees) > 0) && f.Tight && (!frees || f.Volume.Coding().Code.ID == 0) {
 		c.noteFreed() // other volumes have that space now, or may count on it
