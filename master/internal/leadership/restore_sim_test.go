@@ -46,15 +46,19 @@ func (s *simStore) restored() *simStore {
 	target := s.start(s.t, s.Losses(), s.limit, func(*node.Config) {}, s.hardware()...)
 	// The masters create empty volumes meanwhile. The highest id comes first, so that theirs are above all restored ones, as after a real restore.
 	sizes, sent := s.logs(), 0
-	target.run(func() {
-		next := blob.VolumeID(len(sizes) - sent)
-		if v, known := target.Machine.Volume(next + 1); sent > 0 && (!known || !target.finish(v)) || next == 0 {
-			return
-		}
-		if target.receive(next, sizes[sent]) {
-			sent++
-		}
-	})
+	// When nothing moves any more, weed restore leaves the last volume to the masters, and goes on.
+	for released := -1; released < sent && sent < len(sizes); {
+		released = sent
+		target.run(func() {
+			next := blob.VolumeID(len(sizes) - sent)
+			if v, known := target.Machine.Volume(next + 1); sent > released && (!known || !target.finish(v)) || next == 0 {
+				return
+			}
+			if target.receive(next, sizes[sent]) {
+				sent++
+			}
+		})
+	}
 	if target.wantWhole(); sent < len(sizes) {
 		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", sent, len(sizes), target)
 	}
