@@ -34,6 +34,7 @@ type drainCheck struct {
 	on                []string                // the addresses of the servers
 	example, advice   string                  // for the first piece without a place
 	failed, narrows   map[state.ServerID]bool // the servers with such pieces, and with shards that need a narrower scheme
+	recoded           []*Facts                // the volumes with such shards
 }
 
 // CheckDrain rehearses the repairs and then the drains of some units. It returns ErrNoSpace or ErrRefused unless all pieces on the draining
@@ -42,7 +43,7 @@ type drainCheck struct {
 func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Facts], begun bool) (failed map[state.ServerID]bool, err error) {
 	check := drainCheck{failed: map[state.ServerID]bool{}, narrows: map[state.ServerID]bool{}}
 	if !begun {
-		c.growReserves(units)
+		c.growReserves(units, sets)
 	}
 	for _, f := range units {
 		copies, shards := f.layers(nil)
@@ -75,9 +76,12 @@ func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Fac
 	return check.failed, err
 }
 
-// growReserves allows for the reserve of an empty disk, which grows with its first coded volume. Otherwise a drain would pause just then.
-func (c *Cluster) growReserves(units []*Facts) {
+// growReserves allows for the reserve of an empty disk, which grows with its first coded volume or column. Otherwise a drain would pause just then.
+func (c *Cluster) growReserves(units []*Facts, sets []*SetFacts) {
 	var largest uint64
+	for _, f := range sets { // the reserve for a column is its size, and for a coded volume half as much again
+		largest = max(largest, uint64(f.ColumnBytes())*2/3)
+	}
 	for _, f := range units {
 		if f.Volume.Coding().Code.ID != 0 {
 			largest = max(largest, f.liveBytes())
@@ -113,6 +117,15 @@ func (check *drainCheck) narrowing(c *Cluster, all iter.Seq[*Facts], sets []*Set
 		return fmt.Errorf("%w for the shards on %s: they need a narrower scheme, and the other disks lack %s for that. Add a disk, or delete data",
 			node.ErrNoSpace, strings.Join(check.on, ", "), amount.Bytes(u.lacking(margin)))
 	}
+	// The forecast counts all old shards as free space. But the first volume needs the space for its larger shards before any of those are deleted.
+	mayBegin := func(f *Facts) bool {
+		_, err := f.choose()
+		return mayFit(err)
+	}
+	if !begun && len(check.recoded) > 0 && !slices.ContainsFunc(check.recoded, mayBegin) {
+		return fmt.Errorf("%w for the shards on %s: they need a narrower scheme, and too many of the other disks are full. Add a disk, or delete data",
+			node.ErrNoSpace, strings.Join(check.on, ", "))
+	}
 	return nil
 }
 
@@ -143,7 +156,7 @@ func (check *drainCheck) drain(f *Facts) {
 		case f.request().HasServersFor(scheme):
 			advice = err.Error()
 		case f.mayNarrow():
-			check.narrows[p.on.Name] = true
+			check.narrows[p.on.Name], check.recoded = true, append(check.recoded, f)
 			continue
 		default:
 			advice = fmt.Sprintf("each of the %d shards of %s needs a volume server of its own. Add a server, or give the volumes a smaller scheme "+

@@ -54,6 +54,27 @@ func TestTwinsSurviveWhatTheirSetSurvives(t *testing.T) {
 	}
 }
 
+func TestTwinsWithoutSpaceAreAsFewAsTheirNextCodeNeeds(t *testing.T) {
+	named := func(data, parity int) map[string]state.Policy {
+		return map[string]state.Policy{"": {Mode: state.Named, Scheme: state.Scheme{Data: data, Parity: parity}}}
+	}
+	wantOnlyIf(t, func(f *SetFacts) bool {
+		twins, err := f.placeTwins(0)
+		return err == nil && len(twins.Members) < 3
+	}, func() *SetFacts {
+		f := drainedSet(5)
+		f.Policies, f.Server("4").Free = named(3, 1), space.Free{}
+		return f
+	}, setChanges{
+		"there is space":                 func(f *SetFacts) { f.Server("4").Free = f.Server("1").Free },
+		"an encoding will free space":    func(f *SetFacts) { f.Waiting = 1 },
+		"the next code has equal parity": func(f *SetFacts) { f.Policies = named(2, 2) },
+		"the next code has no servers":   func(f *SetFacts) { f.Policies = named(6, 1) },
+		"the replication asks for three": func(f *SetFacts) { f.Set.Placement.Servers = 2 },
+		"only one server has that space": func(f *SetFacts) { f.Server("2").Free = space.Free{} },
+	})
+}
+
 func dissolvedSet() *SetFacts {
 	f := drainedSet(4)
 	f.Volumes, f.Reports = map[int]*Facts{}, f.Reports[1:]

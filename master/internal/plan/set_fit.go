@@ -95,8 +95,9 @@ func (f *SetFacts) lacksToDissolve() uint64 {
 	return u.lacking(0)
 }
 
-// placeTwins chooses m+1 servers, so that the volume survives as many losses as its set. It takes fewer only if the servers are too few, or
-// if the operator has asked for copies. Twins use the reserve like a vacuum, but only while no other volume waits for its encoding.
+// placeTwins chooses m+1 servers, so that the volume survives as many losses as its set. It takes fewer only if the servers are too few, if
+// the operator has asked for copies, or if space is lacking and the next code has less parity anyway. It never takes fewer than the replication.
+// Twins use the reserve like a vacuum, but only while no other volume waits for its encoding.
 func (f *SetFacts) placeTwins(position int) (state.Twins, error) {
 	r, bytes, keepsCopies := f.request(), f.ColumnBytes(), f.policy().Mode == state.Copies
 	servers := place.Where(r.Offered(), func(s *place.Server) bool {
@@ -129,10 +130,23 @@ func (f *SetFacts) placeTwins(position int) (state.Twins, error) {
 		if members := f.GroupFor(p, place.Where(servers, hasSpace)); members != nil {
 			return state.Twins{Position: position, Placement: p, Members: members}, nil
 		}
-		break
+		if f.Waiting > 0 || copies <= f.nextParity()+1 {
+			break
+		}
 	}
 	return state.Twins{}, fmt.Errorf("its large objects need another scheme, and for that %d more disks that are up, each with a free slot and %s of "+
 		"free space. Add or replace a disk, or delete data", max(copies, fewest), amount.Bytes(uint64(bytes)))
+}
+
+// nextParity returns the parity of the scheme that the set's volumes get on these servers. Without such a scheme, it returns the set's parity.
+func (f *SetFacts) nextParity() int {
+	r := f.request()
+	for _, scheme := range r.Schemes(f.policy()) {
+		if r.HasServersFor(scheme) {
+			return scheme.Parity
+		}
+	}
+	return f.Set.Scheme.Parity
 }
 
 // RehearsePlacement gives the facts another replication. The error is ErrRefused if neither moves nor another scheme can satisfy it.
