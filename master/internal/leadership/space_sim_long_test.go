@@ -171,6 +171,7 @@ func TestLivesOfUnequalStores(t *testing.T) {
 		"shards take the reserves, and nothing is vacuumed":  79,
 		"a drain pauses when columns make the reserves grow": 154,
 		"a drain fits in the end, and has no first step":     465,
+		"a drain counts its running moves twice":             269804416,
 	} {
 		t.Run(name, func(t *testing.T) { liveRandomly(t, seed) })
 	}

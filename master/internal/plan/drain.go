@@ -59,7 +59,7 @@ func (c *Cluster) CheckDrain(units []*Facts, sets []*SetFacts, all iter.Seq[*Fac
 		f.rehearseRepairs()
 	}
 	for _, f := range sets {
-		check.drainSet(f)
+		check.drainSet(f, begun)
 	}
 	for _, f := range units {
 		check.drain(f)

@@ -99,7 +99,7 @@ func (f *SetFacts) rehearseRepairs() {
 }
 
 // drainSet is drain for a set. An empty set is deleted.
-func (check *drainCheck) drainSet(f *SetFacts) {
+func (check *drainCheck) drainSet(f *SetFacts, begun bool) {
 	empty := !f.holdsFragments() && f.count(f.isSound) > f.Set.Scheme.Parity
 	dissolves := f.MustDissolve()
 	for position := range f.Set.Columns {
@@ -113,7 +113,9 @@ func (check *drainCheck) drainSet(f *SetFacts) {
 		if dissolves {
 			check.narrows[on.Name] = true
 		}
-		if dissolves || f.rehearse(position) {
+		// The reports already show what a running move has written. To count that twice would pause a drain that just fits.
+		moves := begun && takesColumn(f.Server(f.Set.Columns[position].Target))
+		if dissolves || moves || f.rehearse(position) {
 			continue
 		}
 		if check.homeless, check.failed[on.Name] = check.homeless+1, true; check.example == "" {
