@@ -264,8 +264,9 @@ func (c *diskReplace) accept(ctx context.Context, e *Env) error {
 		return err
 	}
 	err := c.send(ctx, e, wire.DiskCommand{Op: wire.DiskReplace, Force: c.force}, "%s on %s is in service.\n")
-	if err == nil {
-		return nil
+	// Only the disk's own server can say that the disk works. The masters list a dead disk as ok until they miss its heartbeats.
+	if err == nil || !strings.Contains(err.Error(), wire.DiskInServiceText) {
+		return err
 	}
 	// With -disks a new disk gets a new volume server, which can't know that the command is a repetition. Its advice to drain the disk would be wrong.
 	if d, own := c.onMachine(ctx, e); own && d.Condition() == "ok" {

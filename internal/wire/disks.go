@@ -177,3 +177,6 @@ func (d *Disk) Predicate() string {
 	}
 	return "is " + d.Condition()
 }
+
+// DiskInServiceText follows the directory in the refusal to replace a disk that works. All releases send it, and the shell recognizes it.
+const DiskInServiceText = " is in service: "

@@ -237,7 +237,7 @@ func (s *bay) replace(force bool) error {
 		s.cripple(disk.Status{State: disk.Missing, Reason: disk.ErrBlank.Error()})
 		s.mu.Unlock()
 	case s.phase.Load() == serving:
-		return refusef("%s is in service: run disk.drain, mount the new disk, and repeat this command", s.path)
+		return refusef("%s%srun disk.drain, mount the new disk, and repeat this command", s.path, wire.DiskInServiceText)
 	}
 	switch {
 	case s.holdsState():
