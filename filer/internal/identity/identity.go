@@ -65,8 +65,15 @@ func (i *Identity) Look(ctx context.Context) (_ Status, err error) {
 	}
 	if i.status.Empty {
 		has, err := hasNames(ctx, i.store)
+		// A restore may have replaced the id in between. The masters would register the earlier id, and then miss that store for ever.
+		if has && err == nil {
+			id, err = chunks.Namespace(ctx, i.store)
+		}
 		if err != nil {
 			return Status{}, err
+		}
+		if id != i.status.ID {
+			return i.Look(ctx)
 		}
 		i.status.Empty = !has
 	}

@@ -1,6 +1,8 @@
 package identity
 
 import (
+	"cmp"
+	"context"
 	"log/slog"
 	"testing"
 	"time"
@@ -8,6 +10,8 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
 	"weed/internal/cluster/clusterid"
+	"weed/internal/meta/fence"
+	"weed/internal/meta/kv/raw"
 )
 
 func look(t *testing.T, i *Identity) Status {
@@ -44,6 +48,23 @@ func TestFirstNameEndsEmptiness(t *testing.T) {
 		if after := look(t, i); !before.Empty || before.ID == "" || after != (Status{ID: before.ID}) {
 			t.Errorf("%s: %+v, then %+v", name, before, after)
 		}
+	}
+}
+
+// restoredAtList is a store whose restore begins just before its first listing.
+type restoredAtList struct{ store.Store }
+
+func (s restoredAtList) List(ctx context.Context, _ store.Path, _ store.ListOptions) ([]store.Record, error) {
+	_, version, err := s.Setting(ctx, raw.SettingID)
+	if err == nil {
+		_, err = s.SetSetting(ctx, raw.SettingID, version, []byte("saved"))
+	}
+	return nil, cmp.Or(err, fence.ErrRestoring)
+}
+
+func TestRestoredNamesDoNotCountForTheEarlierID(t *testing.T) {
+	if got := look(t, New(restoredAtList{newStore(t)}, slog.New(slog.DiscardHandler), time.Now)); got != (Status{ID: "saved"}) {
+		t.Errorf("%+v", got)
 	}
 }
 
