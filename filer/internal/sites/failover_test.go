@@ -82,6 +82,38 @@ func TestSilentMirrorDelaysOnlyTheFirstWrite(t *testing.T) {
 	})
 }
 
+func TestOldHomeDoesNotClaimThatItIsPromoted(t *testing.T) {
+	for _, o := range []wire.SiteOrder{{Bucket: photos}, {Bucket: photos, Force: true}, {Site: "b", All: true}} {
+		a, b := mirrored(t, objects.Bucket{})
+		o.Do = wire.SitePromote
+		a.order(o) // the real home may repeat its promotion
+		b.order(wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true})
+		if done, err := a.Do(ctx, &o); err == nil || !strings.Contains(err.Error(), "b has taken photos over") {
+			t.Errorf("%+v: %q, %v", o, done.Notes, err)
+		}
+	}
+}
+
+func TestHomeThatIsCutOffDoubtsItsPromotion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const doubt = "b may have taken it over"
+		a, _ := mirrored(t, objects.Bucket{})
+		a.dial = func(*site) (peer, error) { return silentPeer{new(int)}, nil }
+		if _, err := a.promoteAll(); err == nil || !strings.Contains(err.Error(), doubt) {
+			t.Errorf("without force: %v", err)
+		}
+		began := time.Now()
+		done := a.order(wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true})
+		if !strings.Contains(done.Notes[0], doubt) || time.Since(began) != askTime {
+			t.Errorf("with force: %q after %v", done.Notes, time.Since(began))
+		}
+		must(a.all.Create(ctx, "other", objects.Bucket{Site: objects.Site{Role: objects.Mirror, Peer: "b"}}))
+		if _, err := a.promoteAll(); err == nil || !strings.Contains(err.Error(), "has not handed over other") {
+			t.Errorf("beside a mirror: %v", err)
+		}
+	})
+}
+
 func TestOldHomeLetsClientsAbortUploads(t *testing.T) {
 	a, b := mirrored(t, objects.Bucket{})
 	upload := must(a.all.Begin(ctx, photos, &objects.Object{Key: "film"}))

@@ -1,6 +1,7 @@
 package sites
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -69,6 +70,40 @@ func (a *admin) checkPlanned(ctx context.Context) error {
 	return err
 }
 
+// checkHomes asks the other site about the buckets that seem to need no promotion. A site that was down or cut off during a forced
+// promotion still takes itself for their home, and would report success just before it becomes the mirror.
+func (a *admin) checkHomes(ctx context.Context, list []objects.Bucket) error {
+	limit := lookTime
+	if a.Force { // a failover must not wait for a site that is gone
+		limit = askTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var doubt error
+	homes := 0
+	for i := range list {
+		name, own := list[i].Name, list[i].Site
+		if own.Role != objects.Home {
+			continue
+		}
+		homes++
+		theirs, err := a.ask(ctx, a.peerOf(a.r, own.Peer), &call{Op: opLook, Bucket: name, Site: own}, nil)
+		if err != nil {
+			doubt = cmp.Or(doubt, fmt.Errorf("%s takes writes here, but %s may have taken it over: %w", name, own.Peer, err))
+		} else if v := (view{own: own, mirror: theirs}); v.isDeposed() {
+			return fmt.Errorf("nothing was promoted, because %s has taken %s over. Repeat the command when site.status shows a mirror here", own.Peer, name)
+		}
+	}
+	switch {
+	case doubt == nil:
+	case a.Force || homes < len(list): // the trouble of one link does not stop the promotion of other buckets
+		a.say("%v.", doubt)
+	default:
+		return fmt.Errorf("%w. See site.status at both sites. If the other site is gone, use -force", doubt)
+	}
+	return nil
+}
+
 func (a *admin) promote(ctx context.Context) error {
 	if !a.Force {
 		if err := a.checkPlanned(ctx); err != nil {
@@ -76,6 +111,9 @@ func (a *admin) promote(ctx context.Context) error {
 		}
 	}
 	list, err := a.linked(ctx)
+	if err == nil {
+		err = a.checkHomes(ctx, list)
+	}
 	if err == nil && a.Bucket != "" && list[0].Site.Role == objects.Home {
 		a.say("The home of %s is here already.", a.Bucket)
 	}
