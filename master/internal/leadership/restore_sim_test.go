@@ -5,6 +5,7 @@ package leadership
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"testing"
 
 	"weed/internal/blob"
@@ -46,7 +47,7 @@ func (s *simStore) restored() *simStore {
 	target := s.start(s.t, s.Losses(), s.limit, func(*node.Config) {}, s.hardware()...)
 	// The masters create empty volumes meanwhile. The highest id comes first, so that theirs are above all restored ones, as after a real restore.
 	sizes, sent := s.logs(), 0
-	// When nothing moves any more, weed restore leaves the last volume to the masters, and goes on.
+	// If no scheme fits the last volume, weed restore leaves that volume to the masters, and goes on.
 	for released := -1; released < sent && sent < len(sizes); {
 		released = sent
 		target.run(func() {
@@ -58,11 +59,19 @@ func (s *simStore) restored() *simStore {
 				sent++
 			}
 		})
+		if !target.lacksScheme(blob.VolumeID(len(sizes) - sent + 1)) {
+			break
+		}
 	}
 	if target.wantWhole(); sent < len(sizes) {
 		s.t.Fatalf("the restore stops after %d of %d volumes\n%s", sent, len(sizes), target)
 	}
 	return target
+}
+
+func (s *simStore) lacksScheme(id blob.VolumeID) bool {
+	volumes := s.leader.Redundancy.Status(id, true).Volumes
+	return len(volumes) == 1 && strings.HasPrefix(volumes[0].Waits, "no scheme fits")
 }
 
 // receive gives a volume to the disk with the most free space, if that is enough.

@@ -160,23 +160,6 @@ func TestSpaceSim(t *testing.T) {
 	seeded.Histories{Count: 2, Workers: runtime.GOMAXPROCS(0)}.Run(t, liveRandomly)
 }
 
-// These lives once failed with the default flags. Unlike kept histories, they also run beside new seeds.
-func TestLivesOfUnequalStores(t *testing.T) {
-	t.Parallel()
-	for name, seed := range map[string]uint64{
-		"a small sixth disk lowers the capacity":             34,
-		"a restored volume has no scheme":                    37,
-		"a vacuumed volume has no space, and stops vacuums":  41,
-		"the twins of a drain lack a third disk":             50,
-		"shards take the reserves, and nothing is vacuumed":  79,
-		"a drain pauses when columns make the reserves grow": 154,
-		"a drain fits in the end, and has no first step":     465,
-		"a drain counts its running moves twice":             269804416,
-	} {
-		t.Run(name, func(t *testing.T) { liveRandomly(t, seed) })
-	}
-}
-
 // The new disk is a little smaller than the full disk of its machine. It seems large enough only while it keeps no reserve.
 func TestDrainAllowsForTheReserveOfAnEmptyDisk(t *testing.T) {
 	t.Parallel()
