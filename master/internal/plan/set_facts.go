@@ -31,6 +31,8 @@ type SetFacts struct {
 
 	Needless []uint32 // see wire.ColumnCommand
 
+	Rebuilding []int // the positions with a running step RebuildColumn. Only rehearsals get them
+
 	Twinning bool // a step TwinColumn of this set runs
 	Begun    int  // other sets that dissolve, and are not stuck
 	Waiting  int  // volumes, and twins of other sets, that wait as copies for their encoding

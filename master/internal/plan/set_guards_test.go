@@ -344,6 +344,7 @@ func TestKeptFormerColumnHasAReason(t *testing.T) {
 	}, setChanges{
 		"no key is skipped":         func(f *SetFacts) { f.Reports[1].Gaps.Skipped = 0 },
 		"there is no former column": func(f *SetFacts) { f.Reports = f.Reports[:4] },
+		"the set dissolves":         func(f *SetFacts) { f.Policies = map[string]state.Policy{"": {Mode: state.Copies}} },
 		"a repair comes first":      func(f *SetFacts) { f.Reports[2].Gaps.Lacking = 1 },
 	})
 }

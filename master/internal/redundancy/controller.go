@@ -41,7 +41,7 @@ type Controller struct {
 
 	turns    keys                         // volumes that are being compacted, or have a draft
 	expanded keys                         // volumes that have had shards, and have plain copies again
-	stranded keys                         // those of them for which no scheme fits, although no encoding runs
+	stranded keys                         // expanded volumes for which no scheme fits, although no encoding runs
 	logged   map[string]time.Time         // reasons, and when they were last met
 	joined   map[state.ServerID]time.Time // when servers that name a machine were first seen
 	// crampedSince is zero unless volumes wait for space, and no encoding runs.

@@ -70,7 +70,13 @@ func (s *Sets) gatherVolumes(f *plan.SetFacts, view *state.View, data int) {
 func (s *Sets) forRehearsal(servers *plan.Cluster) []*plan.SetFacts {
 	sets := slices.Collect(s.all(servers))
 	for _, f := range sets {
-		f.Claims, f.Memory = nil, s.c.peek(setKey(f.First)).memory
+		u := s.c.peek(setKey(f.First))
+		f.Claims, f.Memory = nil, u.memory
+		for _, step := range u.running {
+			if step.Action == plan.RebuildColumn {
+				f.Rebuilding = append(f.Rebuilding, step.Position)
+			}
+		}
 	}
 	return sets
 }
