@@ -69,6 +69,17 @@ func (k Columns) Relocate(ctx context.Context, volume blob.VolumeID) (*wire.SetL
 	return e.set, err
 }
 
+// LocateOpen asks the leader for the set of a column, without the cache. It returns nil unless that set takes stripes.
+func (k Columns) LocateOpen(ctx context.Context, volume blob.VolumeID) (*wire.SetLocation, error) {
+	var answer struct {
+		Set *wire.SetLocation `json:"set"`
+	}
+	if err := k.c.askMaster(ctx, fmt.Sprintf("/dir/lookup?volumeId=%d&%s=true", volume, wire.ParamOpenSet), &answer); err != nil || answer.Set == nil {
+		return nil, err
+	}
+	return answer.Set, k.c.acceptSet(answer.Set, uint32(volume))
+}
+
 // request addresses a fragment. A watched request fails for a column that is known not to respond.
 func (k Columns) request(set *wire.SetLocation, method string, fid blob.FileID, watched bool) (*outgoing, error) {
 	position := uint32(fid.Volume) - set.First

@@ -175,6 +175,24 @@ func TestSetsAreAssignedUntilFull(t *testing.T) {
 	s.expect("no warning about these copies", s.overview().Unstriped == "")
 }
 
+func TestOnlyTheLeaderConfirmsAnOpenSet(t *testing.T) {
+	const ordinary, onlyOpen = "/dir/lookup?volumeId=", "/dir/lookup?" + wire.ParamOpenSet + "=true&volumeId="
+	s := startStriped(t, 1, 8)
+	s.fill()
+	s.get(onlyOpen+"1").want(t, 200, `"set":`)
+
+	s.disks[0].edit(func(info *wire.VolumeInfo) { info.SizeBytes = 1 << 40 })
+	s.expect("another set", s.stripes(wire.AssignStripes{Collection: "c"}).Set.First == 9)
+	s.get(ordinary+"1").want(t, 200, `"set":`)
+	var closed struct{ Set *wire.SetLocation }
+	s.get(onlyOpen+"1").want(t, 200, "").into(t, &closed)
+	s.expect("no closed set", closed.Set == nil)
+
+	s.m.leadership.Latest().Term.Lease.Yield()
+	s.get(ordinary+"9").want(t, 200, `"set":`)
+	s.get(onlyOpen+"9").want(t, 503, "")
+}
+
 func TestSetOutlastsAFlappingDisk(t *testing.T) {
 	s := startStriped(t, 1, 8)
 	s.fill()

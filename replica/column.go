@@ -31,7 +31,7 @@ func (s *Set) CreateColumn(id blob.VolumeID, collection string, c wire.Column) (
 	return v, err
 }
 
-// ConfirmColumn notes that the masters have created or reopened a column, or have it on record. The note is not stored, because a disk may
+// ConfirmColumn notes that the masters have created or reopened a column, or have it in an open set. The note is not stored, because a disk may
 // return as an older snapshot.
 func (v *Volume) ConfirmColumn() { v.confirmed.Store(true) }
 

@@ -458,6 +458,7 @@ func TestColumnFromADiskTakesPutsOnlyIfTheMastersKnowIt(t *testing.T) {
 		status int
 	}{
 		"on record":              {func(*fakeMaster) {}, 201},
+		"its set is closed":      {func(m *fakeMaster) { m.closed = true }, 503},
 		"its set is deleted":     {func(m *fakeMaster) { m.set = nil }, 503},
 		"its set has dissolved":  {func(m *fakeMaster) { m.set, m.locations["10"] = nil, []string{"this:1"} }, 503},
 		"another set has its id": {func(m *fakeMaster) { m.set.Set++ }, 503},

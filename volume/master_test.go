@@ -24,6 +24,7 @@ type fakeMaster struct {
 	reply     func(wire.Heartbeat) (wire.HeartbeatReply, int)
 	locations map[string][]string // volume id -> holders
 	set       *wire.SetLocation   // of all volumes
+	closed    bool                // the leader has closed or deleted that set
 	lookups   int
 	older     bool // it does not know of servers that move
 	// knows are the incarnations that have told it everything since answer was called: it asks the others for that.
@@ -71,6 +72,9 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		m.mu.Lock()
 		m.lookups++
 		holders, set := m.locations[id], m.set
+		if m.closed && r.URL.Query().Get(wire.ParamOpenSet) == "true" {
+			set = nil
+		}
 		m.mu.Unlock()
 		if set != nil {
 			_ = json.NewEncoder(w).Encode(map[string]any{"set": set})

@@ -3,6 +3,10 @@ package wire
 // A set is k+m volumes with consecutive ids and one copy each, its columns. A stripe has one fragment in each column, under the same
 // key and cookie. docs/design/stripes.md has the protocol.
 
+// ParamOpenSet asks /dir/lookup for a set that takes stripes. Only the leader answers, and it leaves any other set out. It is no path of its
+// own, so that masters of 0.7.0 still give their ordinary answer.
+const ParamOpenSet = "openSet"
+
 // Internal paths of sets.
 const (
 	// PathStripeAssign assigns keys in an open set whose columns are all up: gateway -> master, POST AssignStripes -> StripeAssignment.

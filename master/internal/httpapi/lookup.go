@@ -155,7 +155,15 @@ func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
 		httpx.Error(ctx, fasthttp.StatusBadRequest, "the parameter volumeId is missing: give a volume id or a fid")
 		return
 	}
+	onlyOpen := param(ctx, wire.ParamOpenSet) == "true"
+	if onlyOpen && api.leadership.Leading() == nil {
+		api.passOn(ctx, &asIs)
+		return
+	}
 	answer, err := api.lookUp(asked, param(ctx, "collection"))
+	if onlyOpen && answer.Set != nil && !api.isOpen(answer.Set) {
+		answer.Set = nil
+	}
 	if api.misses(ctx, err, &asIs) {
 		return
 	}
@@ -168,6 +176,11 @@ func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
 		blobRoutes{api, t}.giveReason(ctx, answer.VolumeID)
 	}
 	httpx.JSON(ctx, lookupStatus(err), &answer)
+}
+
+func (api *Server) isOpen(at *wire.SetLocation) bool {
+	set := api.node.Machine.View().SetOf(blob.VolumeID(at.First))
+	return set != nil && set.State == state.Writable
 }
 
 // reasonHeader says why a volume can't be read now. Only the leader knows the reason. It is a header so that the body of a lookup's response

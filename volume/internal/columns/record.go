@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weed/internal/blob"
 	"weed/internal/erasure/stripe"
 	"weed/internal/wire"
 	"weed/replica"
@@ -15,10 +16,10 @@ import (
 var errNotRecorded = errors.New("the masters have another column on record")
 
 // recordOf asks the masters for the set of a column. It fails unless that set has this very column.
-func (w *Worker) recordOf(ctx context.Context, v *replica.Volume) (*wire.SetLocation, error) {
+func recordOf(ctx context.Context, v *replica.Volume, locate func(context.Context, blob.VolumeID) (*wire.SetLocation, error)) (*wire.SetLocation, error) {
 	ctx, cancel := context.WithTimeout(ctx, core.FetchTimeout)
 	defer cancel()
-	set, err := w.node.Client.Columns().Relocate(ctx, v.ID())
+	set, err := locate(ctx, v.ID())
 	if err != nil {
 		return nil, fmt.Errorf("find the other columns: %w", err)
 	}
@@ -26,18 +27,19 @@ func (w *Worker) recordOf(ctx context.Context, v *replica.Volume) (*wire.SetLoca
 	if set == nil || set.Set != own.Set || set.Columns[uint32(v.ID())-set.First].Epoch != own.Epoch || own.Phase == wire.ColumnFormer {
 		return nil, errNotRecorded
 	}
-	v.ConfirmColumn()
 	return set, nil
 }
 
-// Confirm returns stripe.ErrUnconfirmed unless the masters know a column that is about to take a put. Disks that return as older snapshots
+// Confirm returns stripe.ErrUnconfirmed unless the leader has a column in an open set. Disks that return as older snapshots
 // may have the open columns of a deleted set, and a gateway may still have keys in that set. The leader would delete such a stripe.
+// An ordinary lookup is not enough: a follower may have missed the deletion, and a closed set may be deleted at any moment.
 func (w *Worker) Confirm(v *replica.Volume) error {
 	if v.IsConfirmedColumn() {
 		return nil
 	}
-	if _, err := w.recordOf(v.Disabled(), v); err != nil {
+	if _, err := recordOf(v.Disabled(), v, w.node.Client.Columns().LocateOpen); err != nil {
 		return fmt.Errorf("%w (%v)", stripe.ErrUnconfirmed, err)
 	}
+	v.ConfirmColumn()
 	return nil
 }

@@ -22,7 +22,7 @@ import (
 
 // ownJob returns a job whose sources are the other columns that the masters have on record.
 func (w *Worker) ownJob(ctx context.Context, v *replica.Volume, class iosched.Class) (*stripe.Job, *reader, error) {
-	set, err := w.recordOf(ctx, v)
+	set, err := recordOf(ctx, v, w.node.Client.Columns().Relocate)
 	if err != nil {
 		return nil, nil, err
 	}
