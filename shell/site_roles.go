@@ -155,8 +155,10 @@ func (c *siteRole) write(w io.Writer, done *wire.SiteResult) {
 		fmt.Fprintf(w, "Unlinked %s.\n", what)
 	case c.do == wire.SiteDemote:
 		fmt.Fprintf(w, "%s waits until %s has compared the sites. Run site.mirror there if needed, and then site.accept here.\n", what, c.order.Site)
-	case done.Count > 0 || c.order.All:
+	case done.Count > 0:
 		fmt.Fprintf(w, "This site is the home of %s now.\n", what)
+	case c.order.All:
+		fmt.Fprintln(w, "This site has no mirror to promote.")
 	}
 	writeNotes(w, done.Notes)
 }

@@ -121,7 +121,8 @@ func (s *Service) peerOf(r *registry, name string) peer {
 
 func (s *Service) dialHTTP(to *site) (peer, error) {
 	if to.Endpoint == "" {
-		return nil, fmt.Errorf("this site does not know how to reach %s: run site.set -endpoint=URL %[1]s", to.Name)
+		return nil, fmt.Errorf("this site does not know how to reach %s: run site.set -endpoint=URL %[1]s. "+
+			"If %[1]s was promoted by force meanwhile, this site then becomes the mirror, and sets its unsent writes aside", to.Name)
 	}
 	s.peers.mu.Lock()
 	defer s.peers.mu.Unlock()

@@ -97,7 +97,7 @@ func (a *admin) checkHomes(ctx context.Context, list []objects.Bucket) error {
 	switch {
 	case doubt == nil:
 	case a.Force || homes < len(list): // the trouble of one link does not stop the promotion of other buckets
-		a.say("%v.", doubt)
+		a.say("%v. After such a takeover, the writes here are set aside when the sites meet again.", doubt)
 	default:
 		return fmt.Errorf("%w. See site.status at both sites. If the other site is gone, use -force", doubt)
 	}
@@ -158,7 +158,7 @@ func withdraw(ctx context.Context, waiting []*bucket) error {
 	if len(late) == 0 {
 		return nil
 	}
-	return fmt.Errorf("the home has not handed over %s. It is down, cut off or far behind: site.status shows that at both sites. "+
+	return fmt.Errorf("the home has not handed over %s. It is down, cut off or far behind, or lacks the endpoint of this site: site.status shows that at both sites. "+
 		"If the home is gone, use -force. If it has deleted the bucket, run site.unlink for that bucket here, and repeat the command", plaintext.Shorten(strings.Join(late, ", "), maxProblemBytes))
 }
 
