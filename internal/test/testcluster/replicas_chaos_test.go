@@ -165,9 +165,9 @@ func newBlobs(t *testing.T, c *testcluster.Cluster, collection, replication stri
 	return b
 }
 
-// find asks a master who the members are, which must be as many as are wanted.
+// find asks the leader who the members are, which must be as many as are wanted. A master that has just restarted may name earlier members.
 func (b *blobs) find(c *testcluster.Cluster) error {
-	at, err := locations(c.Masters[0], b.volume)
+	at, err := locations(c.WaitLeader(c.Masters...), b.volume)
 	if err == nil && len(at) != b.copies {
 		err = fmt.Errorf("volume %s is at %v", b.volume, at)
 	}
