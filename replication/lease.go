@@ -229,7 +229,10 @@ func (l *Leases) Tick(now Instant) (letters []Letter) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for s, p := range l.peers {
-		if len(p.claims) > 0 && (p.due || p.lastAsk == 0 || now-p.lastAsk >= l.renewal(p)) {
+		// A name that counts as gone is left out as soon as it joins a group, so its claim rarely lasts until a tick. But another
+		// directory may have released that name, and only an answer shows that the owner still runs.
+		hasRejoined := p.due && p.gone.Load()
+		if hasRejoined || len(p.claims) > 0 && (p.due || p.lastAsk == 0 || now-p.lastAsk >= l.renewal(p)) {
 			letters = append(letters, Letter{s, p.ask(l.life, now)})
 		}
 	}

@@ -173,3 +173,21 @@ func TestLeaseAfterAnotherDirectoryUsedTheName(t *testing.T) {
 		t.Fatal("the other directory's release has ended the promise to the owner")
 	}
 }
+
+// A group leaves a member out at once if its name counts as gone. So the claim may be over before the next tick.
+func TestOwnerOfAReleasedNameIsAskedAfterABriefClaim(t *testing.T) {
+	p := newLeasePair(t)
+	p.now = time.Second
+	p.a.Receive("b", LeaseMessage{Kind: LeaseRelease, Life: 1 << 30}, p.now, nil)
+	if letters := p.a.Tick(p.now); len(letters) > 0 {
+		t.Fatalf("a server that has stopped gets %v", letters)
+	}
+	p.a.claim(1, 3, "b")
+	p.a.claim(1, 0, "b")
+	if p.ask(); p.a.with("b").gone.Load() {
+		t.Fatal("the owner of the name still counts as gone, so every group would leave it out again")
+	}
+	if letters := p.a.Tick(p.now + leaseOfTest); len(letters) > 0 {
+		t.Fatalf("a server without common volumes gets %v", letters)
+	}
+}
