@@ -74,9 +74,38 @@ func halfOfFreeSpace(t *testing.T) string {
 	return fmt.Sprintf("-minFreeSpacePercent=%.2f", 50*float64(fs.Bavail)/float64(fs.Blocks))
 }
 
+// leaveMembersOnly moves the shards of 2+1 among four servers, until the two members hold only one shard.
+func (o *erasureOperator) leaveMembersOnly(kept int, v client.ErasureVolume) client.ErasureVolume {
+	shardOn := func(server string) int {
+		return slices.IndexFunc(v.Shards, func(s client.ErasureShard) bool { return s.Server == server })
+	}
+	moveToSpare := func(shard int) {
+		if shard < 0 {
+			return
+		}
+		spare := o.c.Volumes[slices.IndexFunc(o.c.Volumes, func(s *testcluster.Server) bool { return shardOn(s.Addr) < 0 })].Addr
+		o.shell(fmt.Sprintf("erasure.move -volume=ID -shard=%d -to=%s", shard, spare), 0, "is on "+spare)
+		v = o.await(client.ErasureCoded, "2+1", 2)
+	}
+	first, second := v.Members[0], v.Members[1]
+	if shardOn(first) != kept {
+		moveToSpare(shardOn(first))
+		moveToSpare(kept)
+	}
+	moveToSpare(shardOn(second))
+	return v
+}
+
 // TestErasureInTheShell encodes a volume, balances its shards, loses too many of them, and gives up the lost blobs.
+// The balance follows the free space of a disk that other tests fill, so each case names the shard that survives.
 func TestErasureInTheShell(t *testing.T) {
 	t.Parallel()
+	t.Run("a data shard survives", func(t *testing.T) { giveUpInTheShell(t, 0, "1 lost blob", 2) })
+	// An empty volume returns to the one copy that it began with.
+	t.Run("the parity survives", func(t *testing.T) { giveUpInTheShell(t, 2, "13 lost blobs", 1) })
+}
+
+func giveUpInTheShell(t *testing.T, kept int, deleted string, copies int) {
 	o := startErasureOperator(t, 3, nil, []string{halfOfFreeSpace(t)})
 	gateway := testcluster.FreeAddr(t)
 	filer := o.c.StartFiler("-collection=cold", "-s3", "-s3.port="+portIn(gateway), "-s3.config="+s3Config(t))
@@ -122,15 +151,7 @@ func TestErasureInTheShell(t *testing.T) {
 	}
 
 	t.Log("two holders without the index are lost")
-	holder := func(server string) int {
-		return slices.IndexFunc(v.Shards, func(s client.ErasureShard) bool { return s.Server == server })
-	}
-	for _, s := range o.c.Volumes {
-		if holder(s.Addr) < 0 && !slices.Contains(v.Members, s.Addr) {
-			o.shell(fmt.Sprintf("erasure.move -volume=ID -shard=%d -to=%s", holder(v.Members[1]), s.Addr), 0, "is on "+s.Addr)
-			v = o.await(client.ErasureCoded, "2+1", 2)
-		}
-	}
+	v = o.leaveMembersOnly(kept, v)
 	others := slices.DeleteFunc(slices.Clone(v.Shards), func(s client.ErasureShard) bool { return slices.Contains(v.Members, s.Server) })
 	o.serverAt(others[0].Server).Term()
 	o.awaitMargin(0)
@@ -150,7 +171,7 @@ func TestErasureInTheShell(t *testing.T) {
 	o.shell(giveUp+" -lost="+others[0].Server+","+others[1].Server+","+v.Members[0], 1, "is not down")
 	filer.Term()
 	o.shell(giveUp, 1, "may hold locked versions", "nothing was deleted")
-	o.shell(giveUp+" -lost="+others[0].Server+","+others[1].Server, 0, "of volume "+fmt.Sprint(o.id)+" deleted")
+	o.shell(giveUp+" -lost="+others[0].Server+","+others[1].Server, 0, deleted+" of volume "+fmt.Sprint(o.id)+" deleted")
 	for fid, want := range o.blobs {
 		a := testcluster.Do(http.MethodGet, "http://"+v.Members[0]+"/"+fid, "")
 		lost := strings.Contains(listed, fid[:len(fid)-8]) // the cookie of a lost blob is unknown
@@ -158,9 +179,9 @@ func TestErasureInTheShell(t *testing.T) {
 			t.Errorf("%s: listed as lost: %t, and now status %d", fid, lost, a.Status)
 		}
 	}
-	testcluster.WaitFor(t, "the vacuum has turned the rest into two copies", func() error {
+	testcluster.WaitFor(t, "the vacuum has turned the rest into copies", func() error {
 		status, err := o.client.Erasure(t.Context(), o.id)
-		if err == nil && (status.Volumes[0].Margin != 1 || len(status.Volumes[0].Shards) > 0) {
+		if err == nil && (status.Volumes[0].Margin != copies-1 || len(status.Volumes[0].Members) != copies || len(status.Volumes[0].Shards) > 0) {
 			err = fmt.Errorf("%+v", status)
 		}
 		return err
