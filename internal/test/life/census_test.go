@@ -164,11 +164,12 @@ func (l *life) countFiles(c census) error {
 }
 
 // comesLate reports whether a healthy store creates a file at a time of its own. A log gets its checksums with its first blob, and timers
-// create the scrub's file and Raft's snapshots.
+// create the files of the scrub and the probe, and Raft's snapshots.
 func comesLate(path string) bool {
 	if stem, isChecksums := strings.CutSuffix(path, ".crc"); isChecksums {
 		_, err := os.Stat(stem + ".dat")
 		return err == nil
 	}
-	return filepath.Base(path) == ".weed.scrub" || strings.Contains(path, "/snapshots/")
+	name := filepath.Base(path)
+	return name == ".weed.scrub" || name == ".weed.probe" || strings.Contains(path, "/snapshots/")
 }
