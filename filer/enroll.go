@@ -67,6 +67,7 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 	}
 	r := &storeReporter{Enrollment: e, store: deps.Store, can: capability.Of(deps.Store), alone: cfg.Alone, masters: masters, log: deps.Logger,
 		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps, pin: pin, addresses: cfg.Masters, replication: cfg.Replication}
+	r.awaitHandover()
 	stopClock := func() {}
 	if deps.Clock != nil {
 		stopClock = r.fetchClock(ctx, cfg.Masters)
@@ -202,7 +203,7 @@ func (r *storeReporter) look(ctx context.Context) error {
 		return err
 	}
 	if r.pin.Line() == 0 {
-		r.pin.Set(s.Line)
+		r.pinStore(s)
 	}
 	if err := r.defendMetadata(ctx); err != nil {
 		return err

@@ -17,6 +17,7 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
 	"weed/internal/cluster/clusterid"
+	"weed/internal/http/httpx"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/wire"
 )
@@ -171,6 +172,29 @@ func TestHandoverAmongServersThatStartBeforeTheirMasters(t *testing.T) {
 				t.Errorf("the second server has the refusal %q", second.pin.Refusal())
 			}
 		})
+	}
+}
+
+func TestServerWithoutMastersIsClosedOnlyIfAHandoverIsDue(t *testing.T) {
+	for _, c := range []struct {
+		wanted        clusterid.Line
+		empty, isOpen bool
+	}{{0, false, true}, {realStore, false, true}, {trialStore, true, true}, {trialStore, false, false}} {
+		d := newSharedDatabase(t)
+		if d.mastersAway.Store(true); c.empty {
+			d.store = memory.New(store.Options{})
+			d.writeBack()
+		}
+		r := d.server(trialStore, c.wanted)
+		err := r.Run(t.Context(), Config{Masters: r.addresses, Guard: &httpx.Guard{Pin: r.pin}}, Deps{Store: d.store}, func(context.Context) error {
+			if refusal := r.pin.Refusal(); (refusal == "") != c.isOpen {
+				t.Errorf("%+v: the refusal is %q", c, refusal)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Error(err)
+		}
 	}
 }
 

@@ -39,6 +39,22 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 	return true
 }
 
+// awaitHandover closes a server with -acceptStore from its start. Masters that start at the same time do not know their store for a
+// moment. The server would seem ready then, and its clients could change metadata that another store still uses.
+func (r *storeReporter) awaitHandover() {
+	if r.pin.Wanted != 0 {
+		r.pin.SetRefusal("-acceptStore has not taken effect yet: this server waits for its metadata and its masters")
+	}
+}
+
+// pinStore follows the first look at the metadata. If there is nothing to hand over, the server opens without its masters, as any other does.
+func (r *storeReporter) pinStore(s identity.Status) {
+	r.pin.Set(s.Line)
+	if s.Empty || !s.Line.Differs(r.pin.Wanted) {
+		r.pin.SetRefusal("")
+	}
+}
+
 // takeMetadata is a step of -acceptStore. The server is closed until it succeeds.
 func (r *storeReporter) takeMetadata(ctx context.Context) (err error) {
 	if !r.report.Empty {
