@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 
@@ -136,6 +137,9 @@ type peer interface {
 	call(ctx context.Context, c *call, contents func(io.Writer) error) (*answer, error)
 }
 
+// errAnswered begins the text of a failure that the other site has sent.
+var errAnswered = errors.New("the other site says")
+
 // ask is peer.call with the answer's failure as an error.
 func (s *Service) ask(ctx context.Context, p peer, c *call, contents func(io.Writer) error) (*answer, error) {
 	c.At = s.Now()
@@ -148,7 +152,7 @@ func (s *Service) ask(ctx context.Context, p peer, c *call, contents func(io.Wri
 		return nil, objects.ErrStale
 	case a.Failure != "":
 		a.free()
-		return nil, errors.New("the other site says: " + plaintext.Shorten(a.Failure, maxProblemBytes))
+		return nil, fmt.Errorf("%w: %s", errAnswered, plaintext.Shorten(a.Failure, maxProblemBytes))
 	}
 	return a, nil
 }

@@ -11,6 +11,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/filer/store"
+	"weed/internal/task/pause"
 	"weed/internal/wire"
 )
 
@@ -96,15 +97,16 @@ func TestOldHomeDoesNotClaimThatItIsPromoted(t *testing.T) {
 
 func TestHomeThatIsCutOffDoubtsItsPromotion(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const doubt = "b may have taken it over"
+		const doubt = "can't ask b whether it has taken over"
 		a, _ := mirrored(t, objects.Bucket{})
 		a.dial = func(*site) (peer, error) { return silentPeer{new(int)}, nil }
 		if _, err := a.promoteAll(); err == nil || !strings.Contains(err.Error(), doubt) {
 			t.Errorf("without force: %v", err)
 		}
+		must(a.all.Create(ctx, "second", objects.Bucket{Site: a.site()}))
 		began := time.Now()
-		done := a.order(wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true})
-		if !strings.Contains(done.Notes[0], doubt) || time.Since(began) != askTime {
+		done := a.order(wire.SiteOrder{Do: wire.SitePromote, Site: "b", All: true, Force: true})
+		if !strings.Contains(strings.Join(done.Notes, " "), doubt) || time.Since(began) != askTime {
 			t.Errorf("with force: %q after %v", done.Notes, time.Since(began))
 		}
 		must(a.all.Create(ctx, "other", objects.Bucket{Site: objects.Site{Role: objects.Mirror, Peer: "b"}}))
@@ -112,6 +114,58 @@ func TestHomeThatIsCutOffDoubtsItsPromotion(t *testing.T) {
 			t.Errorf("beside a mirror: %v", err)
 		}
 	})
+}
+
+func TestPromotionOfAllFailsBesideAnUnconfirmedHome(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, b := allRunning(t, false)
+		b.network = func(*call, func(func()) *answer) (*answer, error) { return nil, io.EOF }
+		for _, name := range []string{"first", "second"} {
+			must(b.all.Create(ctx, name, objects.Bucket{Site: objects.Site{Role: objects.Home, Peer: "a"}}))
+		}
+		if _, err := b.promoteAll(); err == nil || !strings.Contains(err.Error(), "first, second") || b.site().Role != objects.Home {
+			t.Errorf("the mirror is a %s now: %v", b.site().Role, err)
+		}
+	})
+}
+
+func TestEachHomeIsAskedOnASlowLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := mirrored(t, objects.Bucket{})
+		for _, name := range []string{"first", "next", "other"} {
+			must(a.all.Create(ctx, name, objects.Bucket{Site: a.site()}))
+		}
+		b.order(wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true})
+		dial := a.dial
+		a.dial = func(s *site) (peer, error) { return distantPeer{must(dial(s))}, nil }
+		if _, err := a.promoteAll(); err == nil || !strings.Contains(err.Error(), "b has taken photos over") {
+			t.Error(err)
+		}
+	})
+}
+
+// distantPeer needs half of lookTime for each call.
+type distantPeer struct{ peer }
+
+func (p distantPeer) call(ctx context.Context, c *call, contents func(io.Writer) error) (*answer, error) {
+	if !pause.For(ctx, lookTime/2) {
+		return nil, ctx.Err()
+	}
+	return p.peer.call(ctx, c, contents)
+}
+
+func TestLeavingHomeTakesNoWritesAfterATakeover(t *testing.T) {
+	a, b := mirrored(t, objects.Bucket{})
+	leaving := a.site()
+	leaving.Role = objects.Leaving
+	if err := must(a.bucket(photos)).SetSite(ctx, func(*objects.Bucket) (objects.Site, error) { return leaving, nil }); err != nil {
+		t.Fatal(err)
+	}
+	force := wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true}
+	b.order(force)
+	if _, err := a.Do(ctx, &force); err == nil || a.site().Role != objects.Leaving {
+		t.Errorf("the old home is a %s: %v", a.site().Role, err)
+	}
 }
 
 func TestOldHomeLetsClientsAbortUploads(t *testing.T) {

@@ -72,36 +72,38 @@ func (a *admin) checkPlanned(ctx context.Context) error {
 
 // checkHomes asks the other site about the buckets that seem to need no promotion. A site that was down or cut off during a forced
 // promotion still takes itself for their home, and would report success just before it becomes the mirror.
-func (a *admin) checkHomes(ctx context.Context, list []objects.Bucket) error {
+func (a *admin) checkHomes(ctx context.Context, list []objects.Bucket) (doubt, refusal error) {
 	limit := lookTime
 	if a.Force { // a failover must not wait for a site that is gone
 		limit = askTime
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	var doubt error
-	homes := 0
+	var unconfirmed []string
+	var silence, cause error
 	for i := range list {
 		name, own := list[i].Name, list[i].Site
-		if own.Role != objects.Home {
+		if !own.Role.IsHome() {
 			continue
 		}
-		homes++
-		theirs, err := a.ask(ctx, a.peerOf(a.r, own.Peer), &call{Op: opLook, Bucket: name, Site: own}, nil)
+		v, err := view{own: own}, silence // all buckets of the list have the same peer, so it costs only one timeout
+		if err == nil {
+			within, cancel := context.WithTimeout(ctx, limit)
+			v.mirror, err = a.ask(within, a.peerOf(a.r, own.Peer), &call{Op: opLook, Bucket: name, Site: own}, nil)
+			cancel()
+		}
+		if !errors.Is(err, errAnswered) {
+			silence = err
+		}
 		if err != nil {
-			doubt = cmp.Or(doubt, fmt.Errorf("%s takes writes here, but %s may have taken it over: %w", name, own.Peer, err))
-		} else if v := (view{own: own, mirror: theirs}); v.isDeposed() {
-			return fmt.Errorf("nothing was promoted, because %s has taken %s over. Repeat the command when site.status shows a mirror here", own.Peer, name)
+			unconfirmed, cause = append(unconfirmed, name), cmp.Or(cause, err)
+		} else if v.isDeposed() {
+			return nil, fmt.Errorf("nothing was promoted, because %s has taken %s over. Repeat the command when site.status shows a mirror here", own.Peer, name)
 		}
 	}
-	switch {
-	case doubt == nil:
-	case a.Force || homes < len(list): // the trouble of one link does not stop the promotion of other buckets
-		a.say("%v. After such a takeover, the writes here are set aside when the sites meet again.", doubt)
-	default:
-		return fmt.Errorf("%w. See site.status at both sites. If the other site is gone, use -force", doubt)
+	if cause == nil {
+		return nil, nil
 	}
-	return nil
+	return fmt.Errorf("this site takes the writes of %s, but can't ask %s whether it has taken over: %w. "+
+		"After such a takeover, the writes here are set aside when the sites meet again. See site.status at both sites", listed(unconfirmed), list[0].Site.Peer, cause), nil
 }
 
 func (a *admin) promote(ctx context.Context) error {
@@ -111,10 +113,29 @@ func (a *admin) promote(ctx context.Context) error {
 		}
 	}
 	list, err := a.linked(ctx)
-	if err == nil {
-		err = a.checkHomes(ctx, list)
+	if err != nil {
+		return err
 	}
-	if err == nil && a.Bucket != "" && list[0].Site.Role == objects.Home {
+	// A doubt does not stop the other buckets, because a site without the other's endpoint could never finish its promotion then.
+	doubt, err := a.checkHomes(ctx, list)
+	if err == nil {
+		err = a.takeOver(ctx, list)
+	}
+	switch {
+	case err != nil || doubt == nil:
+		return err
+	case a.Force:
+		a.say("Warning: %v.", doubt)
+		return nil
+	case a.All:
+		return fmt.Errorf("%w. Everything else is promoted", doubt)
+	}
+	return doubt
+}
+
+// takeOver makes this site the home of the buckets, and with -all of the users.
+func (a *admin) takeOver(ctx context.Context, list []objects.Bucket) (err error) {
+	if a.Bucket != "" && list[0].Site.Role == objects.Home {
 		a.say("The home of %s is here already.", a.Bucket)
 	}
 	var waiting []*bucket
