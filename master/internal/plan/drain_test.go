@@ -21,12 +21,14 @@ func TestDrainNeedsSpaceForAColumnUnlessItsMoveRuns(t *testing.T) {
 		begun  bool
 		want   error
 	}{
-		"the move runs":       {runs, true, nil},
-		"the move has ended":  {ended, true, nil},
-		"the move has failed": {func(*SetFacts) {}, true, node.ErrNoSpace},
-		"the drain is new":    {runs, false, node.ErrNoSpace},
+		"the move runs":         {runs, true, nil},
+		"the move has ended":    {ended, true, nil},
+		"the move has failed":   {func(*SetFacts) {}, true, node.ErrNoSpace},
+		"the target is drained": {func(f *SetFacts) { runs(f); f.Server("4").Draining = true }, true, node.ErrNoSpace},
+		"the drain is new":      {runs, false, node.ErrNoSpace},
 	} {
-		f := drainedSet(5)
+		f := drainedSet(6)
+		f.Server("5").Free = space.Free{}
 		f.Set.Columns[3].Target, f.Set.Columns[3].Promised, f.Server("4").Free = "4", 3, space.Free{}
 		c.change(f)
 		if _, err := f.CheckDrain(nil, []*SetFacts{f}, slices.Values([]*Facts{}), c.begun); !errors.Is(err, c.want) {

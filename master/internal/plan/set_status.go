@@ -114,8 +114,8 @@ func (check *drainCheck) drainSet(f *SetFacts, begun bool) {
 			check.narrows[on.Name] = true
 		}
 		// The reports already show what a running move has written. To count that twice would pause a drain that just fits.
-		// The recorded target proves nothing, because it stays after a move has failed.
-		moves := begun && (slices.Contains(f.Rebuilding, position) || f.rebuilt(position) != nil)
+		// The recorded target alone proves nothing, because it stays after a move has failed.
+		moves := begun && takesColumn(f.Server(f.Set.Columns[position].Target)) && (slices.Contains(f.Rebuilding, position) || f.rebuilt(position) != nil)
 		if dissolves || moves || f.rehearse(position) {
 			continue
 		}
