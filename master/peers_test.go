@@ -91,6 +91,7 @@ func TestFollowersPassOn(t *testing.T) {
 		t.Fatal(to)
 	}
 	follower.get("/dir/lookup?volumeId="+a.FID).want(t, 200, v.url)
+	follower.get("/dir/lookup?openSet=true&volumeId="+a.FID).want(t, 200, v.url)
 	follower.get("/dir/lookup?volumeId=99").want(t, 404, "not found")
 	follower.get("/99,01637037d6").want(t, 404, "volume 99 not found")
 	follower.get("/dir/status").want(t, 200, v.url)

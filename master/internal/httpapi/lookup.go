@@ -31,6 +31,8 @@ type Found struct {
 	Error          string     `json:"error,omitempty"`
 	// Set is nil unless the volume is a column.
 	Set *wire.SetLocation `json:"set,omitempty"`
+
+	isOpen bool // from the same record as Set, because a reopening changes the epochs
 }
 
 // maxLookups bounds the volumes of one /vol/lookup.
@@ -105,6 +107,7 @@ func (api *Server) lookUp(asked, collection string) (Found, error) {
 	at, err := api.holders(id, collection, buf[:0])
 	if set := api.node.Machine.View().SetOf(id); set != nil && !errors.Is(err, node.ErrNotFound) {
 		answer.Set, err = api.node.LocateSet(set), nil // a reader of a column without a holder needs the other columns
+		answer.isOpen = set.State == state.Writable
 	}
 	if err != nil {
 		answer.Error = err.Error()
@@ -161,7 +164,7 @@ func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	answer, err := api.lookUp(asked, param(ctx, "collection"))
-	if onlyOpen && answer.Set != nil && !api.isOpen(answer.Set) {
+	if onlyOpen && !answer.isOpen {
 		answer.Set = nil
 	}
 	if api.misses(ctx, err, &asIs) {
@@ -176,11 +179,6 @@ func (api *Server) serveLookup(ctx *fasthttp.RequestCtx) {
 		blobRoutes{api, t}.giveReason(ctx, answer.VolumeID)
 	}
 	httpx.JSON(ctx, lookupStatus(err), &answer)
-}
-
-func (api *Server) isOpen(at *wire.SetLocation) bool {
-	set := api.node.Machine.View().SetOf(blob.VolumeID(at.First))
-	return set != nil && set.State == state.Writable
 }
 
 // reasonHeader says why a volume can't be read now. Only the leader knows the reason. It is a header so that the body of a lookup's response

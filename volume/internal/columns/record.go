@@ -37,7 +37,11 @@ func (w *Worker) Confirm(v *replica.Volume) error {
 	if v.IsConfirmedColumn() {
 		return nil
 	}
-	if _, err := recordOf(v.Disabled(), v, w.node.Client.Columns().LocateOpen); err != nil {
+	_, err := recordOf(v.Disabled(), v, w.node.Client.Columns().LocateOpen)
+	if errors.Is(err, errNotRecorded) {
+		return fmt.Errorf("%w (no open set has this column)", stripe.ErrUnconfirmed)
+	}
+	if err != nil {
 		return fmt.Errorf("%w (%v)", stripe.ErrUnconfirmed, err)
 	}
 	v.ConfirmColumn()
