@@ -123,8 +123,12 @@ func TestPromotionOfAllFailsBesideAnUnconfirmedHome(t *testing.T) {
 		for _, name := range []string{"first", "second"} {
 			must(b.all.Create(ctx, name, objects.Bucket{Site: objects.Site{Role: objects.Home, Peer: "a"}}))
 		}
-		if _, err := b.promoteAll(); err == nil || !strings.Contains(err.Error(), "first, second") || b.site().Role != objects.Home {
-			t.Errorf("the mirror is a %s now: %v", b.site().Role, err)
+		_, err := b.promoteAll()
+		for _, part := range []string{"first, second", "The other buckets are promoted", "full rights"} {
+			wantError(t, err, part)
+		}
+		if role := b.site().Role; role != objects.Home {
+			t.Errorf("the mirror is a %s now", role)
 		}
 	})
 }
@@ -300,4 +304,22 @@ func TestExtensionThatWasNeverSentIsSetAside(t *testing.T) {
 		t.Errorf("%q are unsent", a.unsent())
 	}
 	wantLockSetAside(t, a)
+}
+
+func TestOldHomeReportsANewHomeThatNeverCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := mirrored(t, objects.Bucket{})
+		b.order(wire.SiteOrder{Do: wire.SitePromote, Bucket: photos, Force: true})
+		a.work()
+		if a.patrolOnce(); a.site().Role != objects.Mirror || a.link().Problem != "" {
+			t.Fatalf("at first: %+v", a.link())
+		}
+		pause.For(ctx, silentAfter+time.Second)
+		if a.patrolOnce(); !strings.Contains(a.link().Problem, "lacks the endpoint") || a.link().LagSeconds < silentAfter.Seconds() {
+			t.Errorf("after the silence: %+v", a.link())
+		}
+		if b.work(); a.link().Problem != "" || a.link().LagSeconds >= silentAfter.Seconds() {
+			t.Errorf("after the first call: %+v", a.link())
+		}
+	})
 }

@@ -161,6 +161,6 @@ func (a *admin) askHome(ctx context.Context) (*usersState, error) {
 			_ = a.changeSite(ctx, a.Site, func(_ *registry, p *site) error { p.Users.Handover = &handover{Token: token}; return nil })
 		}
 	}
-	return nil, fmt.Errorf("nothing was promoted, because %s has not handed over its users. It is down or cut off, or no longer sends them: "+
+	return nil, fmt.Errorf("nothing was promoted, because %s has not handed over its users. It is down or cut off, lacks the endpoint of this site, or no longer sends them: "+
 		"site.status shows that at both sites. If the home is gone, use -force", a.Site)
 }

@@ -42,6 +42,7 @@ const (
 	noteReport     = "report"     // at a home
 	noteProof      = "proof"      // at a home
 	noteHeard      = "heard"      // at a mirror: the last lag that the home has reported
+	noteAwaited    = "awaited"    // at a mirror: since when it waits for the first such report
 	noteOffer      = "offer"      // at a mirror
 	noteRefused    = "refused"    // at a mirror: the last change that a lock has refused
 	noteAccepted   = "accepted"   // at a mirror

@@ -19,7 +19,7 @@ const (
 	urgentPages = 100
 )
 
-// patrol watches what no message shows: whether the mirrors can be read, and how much space is left for what they set aside.
+// patrol watches what no message shows: whether the mirrors can be read and have a home, and how much space is left for what they set aside.
 type patrol struct {
 	*Service
 	walks map[string]*walk // by bucket
@@ -59,7 +59,7 @@ func (p *patrol) round(ctx context.Context) error {
 				walks[in.Name] = &walk{}
 			}
 			b, _ := p.bucket(in.Name) // the store has buckets
-			err = errors.Join(err, b.probe(ctx, in.Site.Term, walks[in.Name], len(cluster.Troubles) > 0))
+			err = errors.Join(err, b.awaitHome(ctx, in.Site.Term), b.probe(ctx, in.Site.Term, walks[in.Name], len(cluster.Troubles) > 0))
 		}
 	}
 	p.walks = walks
@@ -75,6 +75,18 @@ func (s *Service) overview(ctx context.Context) *wire.Overview {
 		return &wire.Overview{}
 	}
 	return &cluster
+}
+
+// awaitHome notes since when a mirror waits for its home's first report. An old home becomes the mirror by its own call, so the new home
+// may never reach it.
+func (b *bucket) awaitHome(ctx context.Context, term string) error {
+	n, err := b.notes(ctx, term)
+	_, heard := get[lag](n, noteHeard)
+	if _, noted := get[time.Time](n, noteAwaited); err != nil || heard || noted || term == "" {
+		return err
+	}
+	_, err = b.Commit(ctx, objects.Record{Term: term, Notes: []objects.Note{put(n, noteAwaited, b.Now())}})
+	return err
 }
 
 // probe continues a walk. A finding is noted, and the note is cleared only by a whole pass without a finding.

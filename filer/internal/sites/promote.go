@@ -78,23 +78,24 @@ func (a *admin) checkHomes(ctx context.Context, list []objects.Bucket) (doubt, r
 		limit = askTime
 	}
 	var unconfirmed []string
-	var silence, cause error
+	var cause error
+	silence := map[string]error{} // by site, so that a site that is gone costs only one timeout
 	for i := range list {
 		name, own := list[i].Name, list[i].Site
 		if !own.Role.IsHome() {
 			continue
 		}
-		v, err := view{own: own}, silence // all buckets of the list have the same peer, so it costs only one timeout
+		v, err := view{own: own}, silence[own.Peer]
 		if err == nil {
 			within, cancel := context.WithTimeout(ctx, limit)
 			v.mirror, err = a.ask(within, a.peerOf(a.r, own.Peer), &call{Op: opLook, Bucket: name, Site: own}, nil)
 			cancel()
 		}
 		if !errors.Is(err, errAnswered) {
-			silence = err
+			silence[own.Peer] = err
 		}
 		if err != nil {
-			unconfirmed, cause = append(unconfirmed, name), cmp.Or(cause, err)
+			unconfirmed, cause = append(unconfirmed, name), cmp.Or(cause, fmt.Errorf("can't ask %s whether it has taken over: %w", own.Peer, err))
 		} else if v.isDeposed() {
 			return nil, fmt.Errorf("nothing was promoted, because %s has taken %s over. Repeat the command when site.status shows a mirror here", own.Peer, name)
 		}
@@ -102,8 +103,8 @@ func (a *admin) checkHomes(ctx context.Context, list []objects.Bucket) (doubt, r
 	if cause == nil {
 		return nil, nil
 	}
-	return fmt.Errorf("this site takes the writes of %s, but can't ask %s whether it has taken over: %w. "+
-		"After such a takeover, the writes here are set aside when the sites meet again. See site.status at both sites", listed(unconfirmed), list[0].Site.Peer, cause), nil
+	return fmt.Errorf("this site takes the writes of %s, but %w. "+
+		"After such a takeover, the writes here are set aside when the sites meet again. See site.status at both sites", listed(unconfirmed), cause), nil
 }
 
 func (a *admin) promote(ctx context.Context) error {
@@ -127,8 +128,11 @@ func (a *admin) promote(ctx context.Context) error {
 	case a.Force:
 		a.say("Warning: %v.", doubt)
 		return nil
-	case a.All:
-		return fmt.Errorf("%w. Everything else is promoted", doubt)
+	case a.result.Count > 0:
+		doubt = fmt.Errorf("%w. The other buckets are promoted", doubt)
+	}
+	if a.All && len(a.result.Notes) > 0 { // an error takes the place of the result, whose notes say what has become of the users
+		return fmt.Errorf("%w. %s", doubt, strings.Join(a.result.Notes, " "))
 	}
 	return doubt
 }

@@ -108,8 +108,11 @@ func (b *bucket) homeStatus(ctx context.Context, link *wire.BucketLink, n notes)
 func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 	now := b.Now()
 	l, heard := get[lag](n, noteHeard)
+	awaited, awaits := get[time.Time](n, noteAwaited)
 	if link.LagKeys, link.LagBytes, link.Comparing = l.Keys, l.Bytes, !l.Copied; heard {
 		link.LagSeconds = max(now.Sub(l.Oldest).Seconds(), 0)
+	} else if awaits {
+		link.LagSeconds = max(now.Sub(awaited).Seconds(), 0)
 	}
 	if l.Copied {
 		link.CompleteAsOf = l.Oldest
@@ -131,6 +134,8 @@ func (b *bucket) mirrorStatus(link *wire.BucketLink, n notes, restored bool) {
 		link.Problem = "no home sends to this mirror: site.mirror at the home starts again, and site.promote -force or site.unlink here opens the bucket"
 	case heard && now.Sub(l.At).Abs() > silentAfter:
 		link.Problem = "the home has not called since " + l.At.UTC().Format(time.RFC3339) + ": it is down or cut off, or no longer has the bucket"
+	case !heard && awaits && now.Sub(awaited).Abs() > silentAfter:
+		link.Problem = "the home has not begun to send: it is down or cut off, or lacks the endpoint of this site. See site.status there"
 	default:
 		link.Problem = n.unreadable()
 	}
