@@ -3,6 +3,7 @@ package cmd
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"os"
 	"slices"
@@ -151,7 +152,7 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 			return nil, errors.New("no master of -master responds, so the store's filer is not known: start the masters, or add -filer=host:port")
 		}
 		if address = s.chooseOf(ctx, o, wire.RoleFiler, s.filer); address == "" {
-			return nil, errNoFront
+			return nil, s.explain(errNoFront)
 		}
 		// The store's own gateway is better than a filer that anybody may have announced.
 		if s.filer == "" && s.gateway != "" && s.isInLocalRecord(ctx, s.gateway) && s.proofOf(ctx, address) == nil {
@@ -164,18 +165,26 @@ func (s *shellServers) findFiler(ctx context.Context) (_ *filer.Client, err erro
 	return s.found, err
 }
 
+// explain says why no filer was found, if the masters have refused to list the servers.
+func (s *shellServers) explain(err error) error {
+	if s.isListRefused.Load() && (errors.Is(err, errNoFront) || errors.Is(err, filer.ErrOnlyS3)) {
+		return fmt.Errorf("only an administrator's key may look up the servers of the store. Without such a key, %w", err)
+	}
+	return err
+}
+
 // openGateway returns a client of the filer that a gateway serves on its own port.
 func (s *shellServers) openGateway(ctx context.Context) (*filer.Client, error) {
 	address := s.findGateway(ctx)
 	if address == "" {
-		return nil, errNoFront
+		return nil, s.explain(errNoFront)
 	}
 	f, err := s.open(ctx, hostPortOf(address), s.gatewayNamed)
 	if err != nil {
 		return nil, err
 	}
 	if err = f.CheckGateway(ctx); err != nil {
-		return nil, errors.Join(err, f.Close())
+		return nil, errors.Join(s.explain(err), f.Close())
 	}
 	return f, nil
 }

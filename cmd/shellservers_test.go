@@ -2,7 +2,9 @@ package cmd
 
 import (
 	"net"
+	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 
 	"weed/client"
@@ -64,5 +66,22 @@ func TestShellTakesNoDefaultThatItsNamedStoreDoesNotUse(t *testing.T) {
 	s.known.Masters = []string{"localhost:9333"} // the client keeps the address of the test's master
 	if got := s.findGateway(t.Context()); got != usual {
 		t.Errorf("beside masters at the default address, the gateway is %q", got)
+	}
+}
+
+func TestLimitedKeyIsToldWhyNoFilerIsFound(t *testing.T) {
+	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer refusing.Close()
+	address := refusing.Listener.Addr().String()
+	masters, err := client.New(client.Config{Masters: []string{address}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer masters.Close()
+	for _, gateway := range []string{"", address} {
+		s := &shellServers{keyGuard: keyGuard{masters: masters}, gateway: gateway, gatewayNamed: gateway != ""}
+		if _, err := s.findFiler(t.Context()); err == nil || !strings.Contains(err.Error(), "administrator's key") {
+			t.Errorf("with -s3=%s: %v", gateway, err)
+		}
 	}
 }
