@@ -20,7 +20,7 @@ type pins struct {
 // registerAcceptStore is for the commands with metadata, and for weed server.
 func (f *nodeFlags) registerAcceptStore(flags *pflag.FlagSet) {
 	flags.StringVar(&f.acceptStore, acceptStoreFlag, "", "Give the metadata to the store with this `id`, as after a restore. In weed server, a master "+
-		"without volumes takes that store over. weed status prints the id when the flag is needed.")
+		"without volumes takes that store over. weed status prints the id when the flag is needed. Give it for one start only.")
 }
 
 // accept takes the value of -acceptStore.

@@ -14,6 +14,7 @@ import (
 
 	"weed/client"
 	"weed/cmd/internal/cli"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/security/trust"
 	"weed/internal/task/pause"
 	"weed/master"
@@ -25,10 +26,11 @@ import (
 type welcome struct {
 	master, volume, filer, s3 endpoint // the last two may be off
 	trust                     *trust.Trust
-	closed                    bool   // clients need a key for everything
-	exposed                   bool   // other machines need no key, except for S3
-	secretFile                string // "" if the shell finds the secret without a flag
-	ownKeys                   bool   // the environment or -s3.config has keys
+	pin                       *clusterid.Pin // of the filer and the gateway
+	closed                    bool           // clients need a key for everything
+	exposed                   bool           // other machines need no key, except for S3
+	secretFile                string         // "" if the shell finds the secret without a flag
+	ownKeys                   bool           // the environment or -s3.config has keys
 
 	firstKey atomic.Pointer[s3.Key] // set if this start has created it
 }
@@ -48,7 +50,7 @@ func (e endpoint) url() string {
 
 // newWelcome describes the servers of a process whose first directory is dir.
 func newWelcome(n node, m *master.Config, v *volume.Config, filerBind string, g *gateway, dir string) *welcome {
-	w := &welcome{trust: n.guard.Peers(), closed: n.guard.Closed(), exposed: n.isExposed(), secretFile: n.secret.path(), ownKeys: g.keys.HasKeys(),
+	w := &welcome{trust: n.guard.Peers(), pin: &n.pins.front, closed: n.guard.Closed(), exposed: n.isExposed(), secretFile: n.secret.path(), ownKeys: g.keys.HasKeys(),
 		master: endpoint{reachable(m.Bind), n.tls["master"] != nil}, volume: endpoint{reachable(v.Bind), n.tls["volume"] != nil}}
 	if !g.alone {
 		w.filer = endpoint{reachable(filerBind), n.tls["filer"] != nil}
@@ -94,7 +96,7 @@ func (w *welcome) await(ctx context.Context) bool {
 		return err == nil && conn.Close() == nil
 	}
 	for pause.For(ctx, 200*time.Millisecond) {
-		if c.GetJSON(ctx, w.volume.address, "/readyz", nil) == nil && listens(w.filer) && listens(w.s3) {
+		if c.GetJSON(ctx, w.volume.address, "/readyz", nil) == nil && listens(w.filer) && listens(w.s3) && w.pin.Refusal() == "" {
 			return true
 		}
 	}

@@ -3,8 +3,10 @@
 package testcluster_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"weed/internal/test/testcluster"
@@ -49,6 +51,12 @@ func TestPeersHandTheirMetadataOver(t *testing.T) {
 		start(m, ids[0], "")
 	}
 	c.wantObjects(c.all[0].s3, "/first")
+	testcluster.WaitFor(t, "the log says that the server is ready, after the handover", func() error {
+		if log := c.all[0].Log(); strings.LastIndex(log, "weed is ready") < strings.LastIndex(log, "another store from now on") {
+			return errors.New("it does not")
+		}
+		return nil
+	})
 	for _, m := range c.all[1:] {
 		m.Term()
 		m.Restart()
