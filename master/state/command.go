@@ -110,8 +110,13 @@ type VolumeIDRange struct {
 	First, Last blob.VolumeID
 }
 
-// Len returns the number of ids in the block.
-func (r VolumeIDRange) Len() int { return int(r.Last-r.First) + 1 }
+// Len returns the number of ids in the block. A block that ends before its start is empty.
+func (r VolumeIDRange) Len() int {
+	if r.Last < r.First {
+		return 0
+	}
+	return int(r.Last-r.First) + 1
+}
 
 // ClusterID tells one cluster from another. The zero value is no id.
 type ClusterID [16]byte
