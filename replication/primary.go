@@ -149,14 +149,19 @@ func (g *Group) heard(from Server, m *Message, now Instant) {
 
 // ship sends what a server lacks, as far as the window allows.
 func (g *Group) ship(to Server, p *progress, now Instant) {
-	if p.phase == shipping && p.next < g.origin.Floor && p.origin != g.origin && !g.bugs.keepOld {
-		g.sync(to, now) // what it lacks was compacted since
+	if p.phase == shipping && g.lacksCompacted(p) {
+		g.sync(to, now)
 		return
 	}
 	for p.phase == shipping && p.next < g.length && p.next < p.received+g.leases.limits.window {
 		n := min(g.length-p.next, g.leases.limits.shipment)
 		g.sendAppend(to, p, n)
 	}
+}
+
+// lacksCompacted reports whether the next bytes for a server were compacted after its round began.
+func (g *Group) lacksCompacted(p *progress) bool {
+	return p.next < g.origin.Floor && p.origin != g.origin && !g.bugs.keepOld
 }
 
 func (g *Group) sendAppend(to Server, p *progress, n int64) {
@@ -296,14 +301,25 @@ func (g *Group) nudgeOne(s Server, now Instant) {
 	case p.phase == aligning:
 		g.send(s, p.align)
 	case p.received < p.next:
-		p.resent, p.next = p.next, p.received
-		if p.knowsMore { // it may have restarted with an older release, which drops the connection at the first append with More
-			g.sendAppend(s, p, 0)
-		}
-		g.ship(s, p, now)
+		g.probe(s, p, now)
 	case p.acked < p.next, p.known < g.committed:
 		g.sendAppend(s, p, 0)
 	}
+}
+
+// probe repeats only the last byte that was shipped. The server responds with a gap if it lacks earlier bytes. Silence more often means
+// a busy network than a loss, and repeating the whole window would then fill that network with duplicates.
+func (g *Group) probe(to Server, p *progress, now Instant) {
+	p.next--
+	p.resent = p.next
+	if g.lacksCompacted(p) {
+		g.sync(to, now)
+		return
+	}
+	if p.knowsMore { // it may have restarted with an older release, which drops the connection at the first append with More
+		g.sendAppend(to, p, 0)
+	}
+	g.sendAppend(to, p, 1)
 }
 
 // query asks the members for their logs after a restart.

@@ -15,7 +15,8 @@
 //     Under TLS that holds for a connection from package trust, which encrypts without sending.
 //   - A queue is bounded in frames, and does not hold the bytes of appends: the writer reads them from the log when
 //     their turn comes, or borrows them from a Lender while it encrypts them.
-//   - A writer takes all that waits and writes it by one system call. Nothing is delayed for the sake of that.
+//   - A writer takes what waits, up to about a shipment, and writes it by one system call. Nothing is delayed for the sake of that.
+//   - Leases and other frames without bytes overtake the queued appends of other volumes.
 //   - Frames in memory that the Handler has not released are bounded for each connection; at the bound the reader
 //     waits, and TCP makes the sender wait.
 //   - The Handler's calls for one server do not overlap, and none goes on after Close. Only a Flush that takes long is

@@ -114,8 +114,8 @@ func New(cfg Config) *Links {
 	return l
 }
 
-// Send has frames sent to another server, in order, as far as there is room for them. It never blocks. What can't be
-// sent is dropped: the protocol repeats.
+// Send has frames sent to another server, as far as there is room for them. The frames of a volume keep their order. It never
+// blocks. What can't be sent is dropped: the protocol repeats.
 func (l *Links) Send(to replication.Server, frames ...Frame) {
 	l.mu.RLock()
 	p := l.peers[to]

@@ -10,11 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"weed/internal/blob"
 	"weed/replication"
 )
 
-func TestFramesArriveInOrder(t *testing.T) {
+func TestFramesOfAVolumeArriveInOrder(t *testing.T) {
 	box := newInbox()
 	a := startNode(t, "127.0.0.1:0", newInbox(), nil)
 	b := startNode(t, "127.0.0.1:0", box, nil)
@@ -22,24 +21,37 @@ func TestFramesArriveInOrder(t *testing.T) {
 	config := &replication.Config{Epoch: 3, Primary: a.self, Members: []replication.Server{a.self, b.self}, Copies: 2}
 	offset := int64(replication.LogStart)
 	for i, size := range sizes {
-		f := appendOf(blob.VolumeID(i+1), offset, size)
+		f := appendOf(9, offset, size)
 		a.Send(b.self, f, Frame{Volume: 9, Message: replication.Message{Kind: replication.MsgConfig, Config: config}},
 			Frame{Lease: &replication.LeaseMessage{Kind: replication.LeaseAsk, Seq: uint64(i)}})
 		offset += size
 	}
+	var leases uint64
+	wantLease := func(f Frame) {
+		if f.Lease == nil || f.Lease.Seq != leases {
+			t.Fatalf("got %+v, want lease message %d", f, leases)
+		}
+		leases++
+	}
+	next := func() (f Frame) { // leases may overtake
+		for f = box.next(t); f.Lease != nil; f = box.next(t) {
+			wantLease(f)
+		}
+		return f
+	}
 	offset = replication.LogStart
 	for i, size := range sizes {
-		f := box.next(t)
-		if f.Volume != blob.VolumeID(i+1) || f.Message.Offset != offset || int64(len(f.Message.Bytes)) != size {
+		f := next()
+		if f.Volume != 9 || f.Message.Offset != offset || int64(len(f.Message.Bytes)) != size {
 			t.Fatalf("append %d: volume %v, offset %d, %d bytes", i, f.Volume, f.Message.Offset, len(f.Message.Bytes))
 		}
 		checkBytes(t, f)
 		f.Release()
-		if f := box.next(t); f.Message.Config == nil || f.Message.Config.Primary != a.self {
+		if f := next(); f.Message.Config == nil || f.Message.Config.Primary != a.self {
 			t.Fatalf("got %+v, want the configuration", f)
 		}
-		if f := box.next(t); f.Lease == nil || f.Lease.Seq != uint64(i) {
-			t.Fatalf("got %+v, want lease message %d", f, i)
+		if leases == uint64(i) {
+			wantLease(box.next(t))
 		}
 		offset += size
 	}

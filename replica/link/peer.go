@@ -24,7 +24,7 @@ type peer struct {
 	mu     sync.Mutex // guards the rest
 	wake   sync.Cond  // the writer waits for it while idle
 	idle   bool
-	queue  []Frame
+	queue  queue
 	w      *writer   // while there is a connection
 	since  time.Time // when that connection began
 	line   line
@@ -56,10 +56,10 @@ func (p *peer) send(frames []Frame) {
 		left := w.writeNow(frames)
 		p.mu.Lock()
 		w.busy, w.left = false, left
-		p.wakeUp(len(p.queue) > 0 || left != leftover{})
+		p.wakeUp(p.queue.len() > 0 || left != leftover{})
 		return
 	}
-	room := p.links.cfg.QueueFrames - len(p.queue)
+	room := p.links.cfg.QueueFrames - p.queue.len()
 	if p.line == refusing || p.closed {
 		p.wanted, room = true, 0
 	}
@@ -67,7 +67,7 @@ func (p *peer) send(frames []Frame) {
 		p.count.dropped.Add(uint64(n))
 		frames = frames[:room]
 	}
-	p.queue = append(p.queue, frames...)
+	p.queue.push(frames)
 	p.wakeUp(p.w == nil || !p.w.busy) // who is writing sees what came meanwhile
 }
 
@@ -87,7 +87,7 @@ func (p *peer) status() Peer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return Peer{
-		Server: p.to, Connected: p.w != nil, Queued: len(p.queue), Frames: p.count.frames.Load(),
+		Server: p.to, Connected: p.w != nil, Queued: p.queue.len(), Frames: p.count.frames.Load(),
 		Bytes: p.count.bytes.Load(), Writes: p.count.writes.Load(), Dropped: p.count.dropped.Load(),
 	}
 }
@@ -142,7 +142,7 @@ func (p *peer) run() {
 func (p *peer) await() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for len(p.queue) == 0 && !p.wanted && !p.closed {
+	for p.queue.len() == 0 && !p.wanted && !p.closed {
 		p.idle = true
 		p.wake.Wait()
 	}
@@ -154,9 +154,9 @@ func (p *peer) await() bool {
 // server has greeted this one.
 func (p *peer) rest(pause time.Duration, greeted <-chan struct{}) {
 	p.mu.Lock()
-	p.wanted = p.wanted || len(p.queue) > 0
-	p.count.dropped.Add(uint64(len(p.queue)))
-	p.queue = nil
+	p.wanted = p.wanted || p.queue.len() > 0
+	p.count.dropped.Add(uint64(p.queue.len()))
+	p.queue = queue{}
 	if pause > 0 {
 		p.line = refusing
 	}
@@ -252,7 +252,7 @@ func (p *peer) watch(conn net.Conn) error {
 	return err
 }
 
-// take returns all that waits, as soon as there is something, and makes the queue's memory of what was done. It
+// take returns the next frames, as soon as there is something, and makes the queue's memory of what was done. It
 // returns nil when the connection has ended.
 func (p *peer) take(w *writer, done []Frame) (left leftover, batch []Frame) {
 	clear(done)
@@ -261,7 +261,7 @@ func (p *peer) take(w *writer, done []Frame) (left leftover, batch []Frame) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for (w.busy || len(p.queue) == 0 && w.left == leftover{}) && p.line == up && !p.closed {
+	for (w.busy || p.queue.len() == 0 && w.left == leftover{}) && p.line == up && !p.closed {
 		p.idle = true
 		p.wake.Wait()
 	}
@@ -270,9 +270,7 @@ func (p *peer) take(w *writer, done []Frame) (left leftover, batch []Frame) {
 		return leftover{}, nil
 	}
 	left, w.left = w.left, leftover{}
-	batch = p.queue
-	p.queue = done[:0]
-	if batch == nil {
+	if batch = p.queue.take(done); batch == nil {
 		batch = []Frame{}
 	}
 	return left, batch

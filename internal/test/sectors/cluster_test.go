@@ -33,7 +33,6 @@ const pulse = 500 * time.Millisecond
 type cluster struct {
 	*testing.T
 	master string
-	lease  time.Duration // of the servers that start from now on
 	client *client.Client
 	http   *http.Client
 	want   map[uint32]map[blob.Key][]byte // by volume
@@ -49,7 +48,7 @@ type server struct {
 
 func newCluster(t *testing.T, servers int) (*cluster, []*server) {
 	t.Parallel()
-	c := &cluster{T: t, master: freeport.Addr(t), lease: 1500 * time.Millisecond, want: map[uint32]map[blob.Key][]byte{}}
+	c := &cluster{T: t, master: freeport.Addr(t), want: map[uint32]map[blob.Key][]byte{}}
 	c.http = &http.Client{Transport: new(http.Transport), CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	m, err := master.New(master.Config{Address: c.master, MetaDir: t.TempDir(), Pulse: pulse, RepairDelay: time.Second, GarbageThreshold: 0.99,
 		ErasureAfter: time.Millisecond}, master.Deps{Logger: c.log("master")})
@@ -96,7 +95,7 @@ func (c *cluster) addServer() *server {
 }
 
 func (c *cluster) start(s *server) {
-	running, err := volume.New(volume.Config{Bind: s.address, Masters: []string{c.master}, Pulse: pulse, Lease: c.lease, FS: s.disk,
+	running, err := volume.New(volume.Config{Bind: s.address, Masters: []string{c.master}, Pulse: pulse, Lease: 1500 * time.Millisecond, FS: s.disk,
 		Dirs: []storage.Directory{{Path: "/d", MaxVolumes: 100}}, DiskTimeout: s.diskTimeout, ReadRedirect: true, Logger: c.log(s.address)})
 	must(c.T, err)
 	s.stop = c.run(running.Run)
