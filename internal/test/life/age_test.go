@@ -129,6 +129,7 @@ func (l *life) churn(args []string) {
 	youngStart := l.restartTime()
 	first := l.footprint()
 	pass(0) // it creates the volumes and the directories that the second pass uses
+	l.require("age", "each directory has had its first probe", patience, l.checkProbed)
 	var before census
 	l.require("age", "the store comes to rest", 2*patience, func() error {
 		now, err := l.takeCensus()

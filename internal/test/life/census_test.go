@@ -164,12 +164,26 @@ func (l *life) countFiles(c census) error {
 }
 
 // comesLate reports whether a healthy store creates a file at a time of its own. A log gets its checksums with its first blob, and timers
-// create the files of the scrub and the probe, and Raft's snapshots.
+// create the scrub's file and Raft's snapshots.
 func comesLate(path string) bool {
 	if stem, isChecksums := strings.CutSuffix(path, ".crc"); isChecksums {
 		_, err := os.Stat(stem + ".dat")
 		return err == nil
 	}
-	name := filepath.Base(path)
-	return name == ".weed.scrub" || name == ".weed.probe" || strings.Contains(path, "/snapshots/")
+	return filepath.Base(path) == ".weed.scrub" || strings.Contains(path, "/snapshots/")
+}
+
+// checkProbed names the directories of volumes, metadata and masters that lack the probe's file. A timer creates that file after the first start.
+func (l *life) checkProbed() (err error) {
+	l.walk(func(_ *disk, path string, _ int64) {
+		dir, _, isWatched := strings.Cut(path, "/raft/raft.db")
+		if name := filepath.Base(path); name == ".weed.lock" || name == ".weed.machine" || name == "filer.db" {
+			dir, isWatched = filepath.Dir(path), true
+		}
+		if isWatched {
+			_, missing := os.Stat(filepath.Join(dir, ".weed.probe"))
+			err = errors.Join(err, missing)
+		}
+	})
+	return err
 }
