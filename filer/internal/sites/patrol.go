@@ -59,7 +59,7 @@ func (p *patrol) round(ctx context.Context) error {
 				walks[in.Name] = &walk{}
 			}
 			b, _ := p.bucket(in.Name) // the store has buckets
-			err = errors.Join(err, b.awaitHome(ctx, in.Site.Term), b.probe(ctx, in.Site.Term, walks[in.Name], len(cluster.Troubles) > 0))
+			err = errors.Join(err, b.noteWait(ctx, in.Site.Term), b.probe(ctx, in.Site.Term, walks[in.Name], len(cluster.Troubles) > 0))
 		}
 	}
 	p.walks = walks
@@ -77,9 +77,9 @@ func (s *Service) overview(ctx context.Context) *wire.Overview {
 	return &cluster
 }
 
-// awaitHome notes since when a mirror waits for its home's first report. An old home becomes the mirror by its own call, so the new home
+// noteWait notes since when a mirror waits for its home's first report. An old home becomes the mirror by its own call, so the new home
 // may never reach it.
-func (b *bucket) awaitHome(ctx context.Context, term string) error {
+func (b *bucket) noteWait(ctx context.Context, term string) error {
 	n, err := b.notes(ctx, term)
 	_, heard := get[lag](n, noteHeard)
 	if _, noted := get[time.Time](n, noteAwaited); err != nil || heard || noted || term == "" {
