@@ -116,8 +116,20 @@ func (b *Backend) connect() {
 func (b *Backend) Run(ctx context.Context) error {
 	var group sync.WaitGroup
 	group.Go(func() { b.parts.Rules.Follow(b.parts.Life) })
-	group.Go(func() { b.parts.Files.Run(b.parts.Life, b.cfg.ExpireEvery) })
 	group.Go(func() { b.watch(b.parts.Life) })
+	defer context.AfterFunc(ctx, b.stopServing)()
+	if b.cfg.Guard.Store().AwaitConfirmation(ctx) { // a trial must not expire, send or delete anything by the real store's metadata
+		b.startWorkers(&group)
+		b.parts.Chunks.Run(ctx)
+	}
+	b.end()
+	group.Wait()
+	return b.close()
+}
+
+// startWorkers starts the background work that changes the metadata.
+func (b *Backend) startWorkers(group *sync.WaitGroup) {
+	group.Go(func() { b.parts.Files.Run(b.parts.Life, b.cfg.ExpireEvery) })
 	group.Go(func() { b.notifier.Run(b.parts.Life) })
 	group.Go(func() { b.parts.Sites.Run(b.parts.Life, chunks.NewID(), b.links) })
 	group.Go(func() { b.parts.Checker.VerifyWhenDue(b.parts.Life, watchEvery) })
@@ -134,11 +146,6 @@ func (b *Backend) Run(ctx context.Context) error {
 		})
 		group.Go(func() { b.parts.Buckets.Keys.Run(b.parts.Life, b.deps.Logger) })
 	}
-	defer context.AfterFunc(ctx, b.stopServing)()
-	b.parts.Chunks.Run(ctx)
-	b.end()
-	group.Wait()
-	return b.close()
 }
 
 func (b *Backend) close() error {

@@ -53,7 +53,8 @@ type Enrollment struct {
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
-// If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names waits for no verdict.
+// If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names
+// is read at once, but changed only after the first verdict.
 // Run also ends with an error if another server has given the store to other masters.
 func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(context.Context) error) error {
 	deps, err := deps.withDefaults()
@@ -67,7 +68,7 @@ func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(c
 	}
 	r := &storeReporter{Enrollment: e, store: deps.Store, can: capability.Of(deps.Store), alone: cfg.Alone, masters: masters, log: deps.Logger,
 		identity: identity.New(deps.Store, deps.Logger, deps.Now), deps: &deps, pin: pin, addresses: cfg.Masters, replication: cfg.Replication}
-	r.awaitHandover()
+	r.beginInDoubt()
 	stopClock := func() {}
 	if deps.Clock != nil {
 		stopClock = r.fetchClock(ctx, cfg.Masters)
@@ -177,7 +178,8 @@ func (r *storeReporter) keepReporting(ctx context.Context, asked func()) error {
 			return err
 		}
 		wait := wire.StoreReportInterval
-		if err == nil && (r.report.Empty || r.report.Applies) {
+		changesWait := r.pin.InDoubt() && r.stranger == ""
+		if changesWait || err == nil && (r.report.Empty || r.report.Applies) {
 			wait = lookEvery
 		}
 		if !pause.For(ctx, wait) {
@@ -207,6 +209,9 @@ func (r *storeReporter) look(ctx context.Context) error {
 	}
 	if err := r.defendMetadata(ctx); err != nil {
 		return err
+	}
+	if s.Empty || s.Line == 0 { // any masters may have this metadata
+		r.pin.Confirm()
 	}
 	// The id changes under a running server when a database loses its data.
 	if s.ID != r.report.ID {
@@ -297,8 +302,11 @@ func (r *storeReporter) send(ctx context.Context) error {
 		}
 		r.pin.SetRefusal("")
 	}
-	if r.deps.Clock != nil && (err == nil || errors.Is(err, client.ErrNoStores)) {
-		r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
+	if err == nil || errors.Is(err, client.ErrNoStores) {
+		if r.deps.Clock != nil {
+			r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
+		}
+		r.pin.Confirm()
 	}
 	switch {
 	case errors.Is(err, client.ErrNoStores): // such masters accept every store

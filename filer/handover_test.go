@@ -3,6 +3,7 @@ package filer
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -190,12 +191,55 @@ func TestServerWithoutMastersIsClosedOnlyIfAHandoverIsDue(t *testing.T) {
 			if refusal := r.pin.Refusal(); (refusal == "") != c.isOpen {
 				t.Errorf("%+v: the refusal is %q", c, refusal)
 			}
+			if r.pin.InDoubt() == c.empty {
+				t.Errorf("%+v: changes wait: %v", c, r.pin.InDoubt())
+			}
 			return nil
 		})
 		if err != nil {
 			t.Error(err)
 		}
 	}
+}
+
+func TestOnlyMastersOfTheOwnStoreEndTheDoubt(t *testing.T) {
+	d := newSharedDatabase(t)
+	own, trial := d.server(realStore, 0), d.server(trialStore, 0)
+	own.beginInDoubt()
+	trial.beginInDoubt()
+	for _, away := range []bool{true, false} {
+		d.mastersAway.Store(away)
+		if _ = d.run(3, own, trial); own.pin.InDoubt() != away || !trial.pin.InDoubt() {
+			t.Errorf("masters away: %v, real server in doubt: %v, trial in doubt: %v", away, own.pin.InDoubt(), trial.pin.InDoubt())
+		}
+	}
+}
+
+func TestServerInDoubtOnlyReads(t *testing.T) {
+	x := start(t)
+	x.want(201, "PUT", "/kept", "real")
+	x.want(201, "PUT", "/short?ttl=5m", "real")
+	if err := x.stop(); err != nil {
+		t.Fatal(err)
+	}
+	pin := new(clusterid.Pin)
+	pin.Doubt()
+	x = startOn(t, x.cluster, x.store, func(c *Config) { c.Guard, c.ExpireEvery = &httpx.Guard{Pin: pin}, 20*time.Millisecond })
+	x.clock.pass(time.Hour)
+	x.want(503, "DELETE", "/kept", "") // the background work would have expired the other file during this wait
+	x.want(200, "GET", "/kept", "")
+	hasEntries := func(want int) error {
+		if n, err := x.count(); n != want || err != nil {
+			return fmt.Errorf("%d entries, want %d: %w", n, want, err)
+		}
+		return nil
+	}
+	if err := hasEntries(2); err != nil {
+		t.Error(err)
+	}
+	pin.Confirm()
+	x.want(202, "DELETE", "/kept", "")
+	waitFor(t, "the background work runs", func() error { return hasEntries(0) })
 }
 
 func TestHandoverIsRefusedByAServerWithoutMasters(t *testing.T) {

@@ -39,15 +39,16 @@ func (r *storeReporter) appeal(ctx context.Context) bool {
 	return true
 }
 
-// awaitHandover closes a server with -acceptStore from its start. Masters that start at the same time do not know their store for a
-// moment. The server would seem ready then, and its clients could change metadata that another store still uses.
-func (r *storeReporter) awaitHandover() {
+// beginInDoubt lets a server change nothing until its masters have responded. They may be down, or not know their store yet, and turn
+// out to be those of a trial. A server with -acceptStore serves no reads either, because it would seem ready before its handover.
+func (r *storeReporter) beginInDoubt() {
+	r.pin.Doubt()
 	if r.pin.Wanted != 0 {
 		r.pin.SetRefusal("-acceptStore has not taken effect yet: this server waits for its metadata and its masters")
 	}
 }
 
-// pinStore follows the first look at the metadata. If there is nothing to hand over, the server opens without its masters, as any other does.
+// pinStore follows the first look at the metadata. If there is nothing to hand over, the server serves reads without its masters, as any other does.
 func (r *storeReporter) pinStore(s identity.Status) {
 	r.pin.Set(s.Line)
 	if s.Empty || !s.Line.Differs(r.pin.Wanted) {

@@ -43,11 +43,14 @@ func (s *Server) beginBuckets(ctx context.Context, group *sync.WaitGroup) {
 
 // ensureBucket returns nil if the bucket exists afterwards.
 func (s *Server) ensureBucket(ctx context.Context, name string) error {
-	_, err := s.createBucket(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})
-	if err == nil || errors.Is(err, objects.ErrBucketExists) {
+	if _, missing := s.settings.Read(ctx, name); missing == nil { // a store that refuses writes may have it from an earlier start
 		return nil
 	}
-	if _, missing := s.settings.Read(ctx, name); missing == nil { // a store that refuses writes may have it from an earlier start
+	if !s.cfg.Guard.Store().AwaitConfirmation(ctx) {
+		return ctx.Err()
+	}
+	_, err := s.createBucket(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})
+	if errors.Is(err, objects.ErrBucketExists) {
 		return nil
 	}
 	return err

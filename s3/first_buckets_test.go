@@ -1,8 +1,14 @@
 package s3
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
+	"time"
+
+	"weed/internal/cluster/clusterid"
+	"weed/internal/http/httpx"
 )
 
 func TestHealthWaitsForTheFirstBuckets(t *testing.T) {
@@ -12,5 +18,27 @@ func TestHealthWaitsForTheFirstBuckets(t *testing.T) {
 	g.as(nobody, "GET", "/healthz", "").want(200, "")
 	for _, path := range checks {
 		g.as(nobody, "GET", path, "").want(503, "do not exist yet")
+	}
+}
+
+func TestGatewayInDoubtCreatesNoBucket(t *testing.T) {
+	var s *Server
+	pin := new(clusterid.Pin)
+	startWith(t, Config{Guard: &httpx.Guard{Pin: pin}}, func(started *Server) { s = started })
+	pin.Doubt()
+	if err := s.ensureBucket(t.Context(), "bkt"); err != nil {
+		t.Errorf("a bucket that exists: %v", err)
+	}
+	brief, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+	defer cancel()
+	if err := s.ensureBucket(brief, "first"); !errors.Is(err, context.DeadlineExceeded) {
+		t.Errorf("a new bucket: %v", err)
+	}
+	pin.Confirm()
+	if err := s.ensureBucket(t.Context(), "first"); err != nil {
+		t.Error(err)
+	}
+	if _, err := s.settings.Read(t.Context(), "first"); err != nil {
+		t.Error(err)
 	}
 }

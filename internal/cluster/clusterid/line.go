@@ -86,6 +86,7 @@ type Pin struct {
 	source  atomic.Pointer[func() Line]
 	refusal atomic.Pointer[string]
 	held    atomic.Pointer[chan struct{}]
+	doubt   atomic.Pointer[chan struct{}] // Confirm closes it
 }
 
 // firstWordTime bounds how long clients wait at the start for the masters' verdict. Without masters, what is stored is served all the same.
@@ -120,6 +121,33 @@ func (p *Pin) Refusal() string {
 		}
 	}
 	return ""
+}
+
+// Doubt says that the server must change nothing until Confirm, because its data may belong to another store than its masters.
+func (p *Pin) Doubt() { p.doubt.CompareAndSwap(nil, new(make(chan struct{}))) }
+
+// Confirm ends the doubt.
+func (p *Pin) Confirm() {
+	if doubt := p.doubt.Swap(nil); doubt != nil {
+		close(*doubt)
+	}
+}
+
+// InDoubt reports whether the server still waits for Confirm.
+func (p *Pin) InDoubt() bool { return p != nil && p.doubt.Load() != nil }
+
+// AwaitConfirmation returns false if ctx ends while the pin is in doubt.
+func (p *Pin) AwaitConfirmation(ctx context.Context) bool {
+	if p == nil {
+		return true
+	}
+	if doubt := p.doubt.Load(); doubt != nil {
+		select {
+		case <-*doubt:
+		case <-ctx.Done():
+		}
+	}
+	return !p.InDoubt()
 }
 
 // Set pins a line.

@@ -3,8 +3,10 @@ package httpx
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/valyala/fasthttp"
 
@@ -57,7 +59,7 @@ func (s *Server) refuseStranger(ctx *fasthttp.RequestCtx) int {
 			return refuse(fasthttp.StatusMisdirectedRequest, fmt.Sprintf("this server belongs to the store %s, and the request is for the store %s", own, theirs))
 		}
 	} else if id.closes(ctx) { // the clients of the other store come here, with names and file ids that mean other data
-		if reason := cmp.Or(id.Pin, s.cfg.Guard.Store()).Refusal(); reason != "" {
+		if reason := refusalOf(ctx, cmp.Or(id.Pin, s.cfg.Guard.Store())); reason != "" {
 			return refuse(fasthttp.StatusServiceUnavailable, reason)
 		}
 	}
@@ -67,6 +69,21 @@ func (s *Server) refuseStranger(ctx *fasthttp.RequestCtx) int {
 		}
 	}
 	return 0
+}
+
+// confirmationWait is how long a change waits for the masters after a start. It covers an election.
+const confirmationWait = 5 * time.Second
+
+// refusalOf returns why a pin closes the server to a request, or "".
+func refusalOf(ctx *fasthttp.RequestCtx, pin *clusterid.Pin) string {
+	if pin.InDoubt() && !IsRead(ctx) && pin.Refusal() == "" {
+		within, cancel := context.WithTimeout(context.Background(), confirmationWait)
+		defer cancel()
+		if !pin.AwaitConfirmation(within) {
+			return cmp.Or(pin.Refusal(), "this server accepts no changes until it has reached its metadata and its masters once: see weed status")
+		}
+	}
+	return pin.Refusal()
 }
 
 func (id *Identity) closes(ctx *fasthttp.RequestCtx) bool {
