@@ -228,6 +228,7 @@ func TestServerInDoubtOnlyReads(t *testing.T) {
 	x.clock.pass(time.Hour)
 	x.want(503, "DELETE", "/kept", "") // the background work would have expired the other file during this wait
 	x.want(200, "GET", "/kept", "")
+	x.want(503, "GET", "/readyz", "")
 	hasEntries := func(want int) error {
 		if n, err := x.count(); n != want || err != nil {
 			return fmt.Errorf("%d entries, want %d: %w", n, want, err)
@@ -238,6 +239,7 @@ func TestServerInDoubtOnlyReads(t *testing.T) {
 		t.Error(err)
 	}
 	pin.Confirm()
+	x.want(200, "GET", "/readyz", "")
 	x.want(202, "DELETE", "/kept", "")
 	waitFor(t, "the background work runs", func() error { return hasEntries(0) })
 }

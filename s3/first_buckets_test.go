@@ -21,6 +21,20 @@ func TestHealthWaitsForTheFirstBuckets(t *testing.T) {
 	}
 }
 
+// A load balancer must not send writes to a gateway that refuses them all.
+func TestGatewayInDoubtIsReadyOnlyForReads(t *testing.T) {
+	t.Parallel()
+	pin := new(clusterid.Pin)
+	g := start(t, Config{Guard: &httpx.Guard{Pin: pin}})
+	pin.Doubt()
+	g.as(nobody, "GET", "/readyz", "").want(503, "its masters")
+	for _, path := range []string{"/healthz", "/minio/health/live", "/minio/health/cluster/read"} {
+		g.as(nobody, "GET", path, "").want(200, "")
+	}
+	pin.Confirm()
+	g.as(nobody, "GET", "/readyz", "").want(200, "")
+}
+
 func TestGatewayInDoubtCreatesNoBucket(t *testing.T) {
 	var s *Server
 	pin := new(clusterid.Pin)

@@ -11,6 +11,7 @@ import (
 	"github.com/valyala/fasthttp"
 
 	"weed/filer/store"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/http/httpx"
 	"weed/s3/access"
 )
@@ -101,8 +102,16 @@ func (s *Server) serveStarted(ctx *fasthttp.RequestCtx) {
 
 var errLacksBuckets = errors.New("the buckets that the start asks for do not exist yet: the log says why")
 
-// serveReady says whether the store answers, and takes writes.
-func (s *Server) serveReady(ctx *fasthttp.RequestCtx) { s.serveCheck(ctx, s.buckets.Ping) }
+// serveReady says whether the store answers, and takes writes. It waits for the masters as a write does, so a start causes no alarm.
+func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
+	s.serveCheck(ctx, func(limited context.Context) error {
+		err := s.buckets.Ping(limited)
+		if err == nil && !s.cfg.Guard.Store().AwaitConfirmation(limited) {
+			return clusterid.ErrInDoubt
+		}
+		return err
+	})
+}
 
 // serveReadable says whether the store answers reads.
 func (s *Server) serveReadable(ctx *fasthttp.RequestCtx) {
@@ -129,7 +138,7 @@ func (s *Server) serveCheck(ctx *fasthttp.RequestCtx, check func(context.Context
 			text = store.DamageAdvice
 		} else if errors.Is(err, store.ErrDiskFailed) {
 			text = store.ErrDiskFailed.Error()
-		} else if errors.Is(err, errLacksBuckets) {
+		} else if errors.Is(err, errLacksBuckets) || errors.Is(err, clusterid.ErrInDoubt) {
 			text = err.Error()
 		}
 		ctx.Response.SetBodyString(`{"error":"` + text + `"}`)

@@ -8,6 +8,7 @@ import (
 
 	"weed/client"
 	"weed/filer/internal/tree"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/paused"
 	"weed/internal/meta/unready"
@@ -25,6 +26,9 @@ func (a adminRoutes) serveReady(r *call) {
 	text := unready.Why(ctx, a.Store)
 	if text == "" && FindLeader(ctx, a.Client) != nil {
 		text = "no master responds, or there is no leader"
+	}
+	if text == "" && !a.cfg.Guard.Store().AwaitConfirmation(ctx) { // a leader may respond to everybody, and still refuse this server's reports
+		text = clusterid.ErrInDoubt.Error()
 	}
 	if text != "" {
 		r.set("Retry-After", "2")

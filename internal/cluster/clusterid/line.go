@@ -123,6 +123,9 @@ func (p *Pin) Refusal() string {
 	return ""
 }
 
+// ErrInDoubt is what a server in doubt says to changes and to checks of its readiness.
+var ErrInDoubt = errors.New("this server accepts no changes until it has reached its metadata and its masters once: see weed status")
+
 // Doubt says that the server must change nothing until Confirm, because its data may belong to another store than its masters.
 func (p *Pin) Doubt() { p.doubt.CompareAndSwap(nil, new(make(chan struct{}))) }
 

@@ -80,7 +80,7 @@ func refusalOf(ctx *fasthttp.RequestCtx, pin *clusterid.Pin) string {
 		within, cancel := context.WithTimeout(context.Background(), confirmationWait)
 		defer cancel()
 		if !pin.AwaitConfirmation(within) {
-			return cmp.Or(pin.Refusal(), "this server accepts no changes until it has reached its metadata and its masters once: see weed status")
+			return cmp.Or(pin.Refusal(), clusterid.ErrInDoubt.Error())
 		}
 	}
 	return pin.Refusal()

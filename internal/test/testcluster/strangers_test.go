@@ -297,6 +297,26 @@ func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 	}
 }
 
+// Deletions and small objects need no master, and masters that are down may turn out to be those of a trial.
+func TestMetadataIsOnlyReadUntilItsMastersRespond(t *testing.T) {
+	t.Parallel()
+	p, old := oneMachine(t)
+	c, gateway, masterAt := p.cluster, testcluster.FreeAddr(t), testcluster.FreePlace(t)
+	old.Term()
+	trial := testcluster.Start(t, "s3", "-port="+portIn(gateway), "-master="+masterAt.Addr, "-dir="+filepath.Join(old.dir, "filer"),
+		"-secretFile="+c.secret, "-config="+c.identities)
+	testcluster.WaitFor(t, "a small object is read", func() error { return s3Do(gateway, http.MethodGet, "/photos/small", "").Want(http.StatusOK) })
+	wantAnswer(t, s3Do(gateway, http.MethodDelete, "/photos/large", ""), http.StatusServiceUnavailable, "its masters")
+	wantAnswer(t, testcluster.Do(http.MethodGet, "http://"+gateway+"/readyz", ""), http.StatusServiceUnavailable, "its masters")
+
+	testcluster.New(t).StartMasterAt(masterAt, "-secretFile="+c.secret)
+	waitForText(t, &testcluster.Server{Addr: gateway}, "/readyz", "another store")
+	wantAnswer(t, s3Do(gateway, http.MethodPut, "/photos/small", "of the trial"), http.StatusServiceUnavailable, "another store")
+	trial.Term()
+	old.Restart()
+	c.wantObjects(old.s3, "/photos")
+}
+
 // A master without a lasting directory serves its store after each start, and the real master can return.
 func TestEmptyMasterInheritsItsStore(t *testing.T) {
 	t.Parallel()
