@@ -50,6 +50,8 @@ type Enrollment struct {
 	Former *wire.FormerStore
 	// Sites reports the problems of links with other sites, as a SitePort does. It may be nil.
 	Sites interface{ Trouble() string }
+	// FetchKeys asks the masters for the keys, unless the server has them. It may be nil.
+	FetchKeys func(context.Context)
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
@@ -305,6 +307,9 @@ func (r *storeReporter) send(ctx context.Context) error {
 	if err == nil || errors.Is(err, client.ErrNoStores) {
 		if r.deps.Clock != nil {
 			r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
+		}
+		if r.pin.InDoubt() && r.FetchKeys != nil { // a change that has waited may have a key of the configuration that was revoked
+			r.FetchKeys(ctx)
 		}
 		r.pin.Confirm()
 	}

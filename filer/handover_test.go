@@ -207,11 +207,16 @@ func TestOnlyMastersOfTheOwnStoreEndTheDoubt(t *testing.T) {
 	own, trial := d.server(realStore, 0), d.server(trialStore, 0)
 	own.beginInDoubt()
 	trial.beginInDoubt()
+	var fetches []bool
+	own.FetchKeys = func(context.Context) { fetches = append(fetches, own.pin.InDoubt()) }
 	for _, away := range []bool{true, false} {
 		d.mastersAway.Store(away)
 		if _ = d.run(3, own, trial); own.pin.InDoubt() != away || !trial.pin.InDoubt() {
 			t.Errorf("masters away: %v, real server in doubt: %v, trial in doubt: %v", away, own.pin.InDoubt(), trial.pin.InDoubt())
 		}
+	}
+	if len(fetches) != 1 || !fetches[0] {
+		t.Errorf("in doubt at each fetch of the keys: %v, want one fetch before the doubt ends", fetches)
 	}
 }
 
