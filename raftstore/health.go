@@ -98,7 +98,7 @@ func (h *health) trouble() string {
 	case status.State == diskstate.Full:
 		return "has a full disk, at " + h.dir + ": free some space there"
 	case status.State == diskstate.Missing:
-		return "has lost its directory " + h.dir + ": mount the disk again, or restart the server with an empty one"
+		return "has lost its directory " + h.dir + ": mount the disk again. A restart with an empty directory helps only if other servers have its data"
 	default:
 		return fmt.Sprintf("has a %s disk, at %s (%s): check the disk, or replace it", status.State, h.dir, status.Reason)
 	}

@@ -67,8 +67,8 @@ var (
 // An Absence is an ErrMissing with its reason.
 type Absence string
 
-// ErrBlank says that a path has an empty directory, which is not known as a bare mount point.
-const ErrBlank Absence = "an empty directory is at its path"
+// ErrBlank says that a path has an empty directory or none, and is not known as a bare mount point.
+const ErrBlank Absence = "its directory is empty or gone"
 
 func (a Absence) Error() string { return string(a) }
 

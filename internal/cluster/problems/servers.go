@@ -160,7 +160,7 @@ func (l layout) ofBrokenDisk(d *wire.ServerDisk, drained bool) Problem {
 	p := New(kind, f)
 	p.disk = d
 	if kind == DiskBroken && d.Blank {
-		p.Then = "An empty directory is at its path. If that is the new disk, the command fills it."
+		p.Then = "Its directory is empty or gone. If the new disk is mounted there, the command fills it."
 	}
 	return p
 }

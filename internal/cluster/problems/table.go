@@ -11,7 +11,7 @@ var table = []row{
 			"If too many are lost permanently, weed master.recover creates a new cluster from a remaining master (weed recover for a weed server)."}},
 	{kind: NoLeaderOnDisks, weight: Error, unsafe: true,
 		what:    "The masters have no leader.",
-		then:    "Nothing new can be stored. Bring back the lost disks or machines. Empty disks do not help.",
+		then:    "Nothing new can be stored. After a start, wait some seconds. Otherwise bring back the lost disks or machines. Empty disks do not help.",
 		details: []string{"{majority} of the {voters} masters that vote must be up."},
 		command: "weed help recover"},
 	{kind: NoLeaderAmongOthers, weight: Error, unsafe: true,
