@@ -173,14 +173,11 @@ func comesLate(path string) bool {
 	return filepath.Base(path) == ".weed.scrub" || strings.Contains(path, "/snapshots/")
 }
 
-// checkProbed names the directories of volumes, metadata and masters that lack the probe's file. A timer creates that file after the first start.
+// checkProbed names the directories of volumes and of Raft that lack the probe's file. A timer creates that file after the first start.
 func (l *life) checkProbed() (err error) {
 	l.walk(func(_ *disk, path string, _ int64) {
-		dir, _, isWatched := strings.Cut(path, "/raft/raft.db")
-		if name := filepath.Base(path); name == ".weed.lock" || name == ".weed.machine" || name == "filer.db" {
-			dir, isWatched = filepath.Dir(path), true
-		}
-		if isWatched {
+		dir, name := filepath.Dir(path), filepath.Base(path)
+		if name == ".weed.lock" || name == ".weed.machine" || filepath.Base(dir) == "raft" {
 			_, missing := os.Stat(filepath.Join(dir, ".weed.probe"))
 			err = errors.Join(err, missing)
 		}
