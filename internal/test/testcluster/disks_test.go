@@ -166,7 +166,7 @@ func TestDisksOfOneMachine(t *testing.T) {
 	}
 	c.awaitMembers(m, 1, 3, 4)
 	c.mountEmpty(m, 2)
-	c.awaitWeed(m, "status", 2, "If that is the new disk")
+	c.awaitWeed(m, "status", 2, "If the new disk is mounted there")
 	c.awaitShell(m, "disk.replace "+m.disk(2), "is in service")
 	c.awaitWhole(m.seats()...)
 
