@@ -50,8 +50,8 @@ type Enrollment struct {
 	Former *wire.FormerStore
 	// Sites reports the problems of links with other sites, as a SitePort does. It may be nil.
 	Sites interface{ Trouble() string }
-	// FetchKeys asks the masters for the keys, unless the server has them. It may be nil.
-	FetchKeys func(context.Context)
+	// Keys asks the masters for the keys, unless the server has them. It may be nil.
+	Keys interface{ Fetch(context.Context) }
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
@@ -308,8 +308,8 @@ func (r *storeReporter) send(ctx context.Context) error {
 		if r.deps.Clock != nil {
 			r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
 		}
-		if r.pin.InDoubt() && r.FetchKeys != nil { // a change that has waited may have a key of the configuration that was revoked
-			r.FetchKeys(ctx)
+		if r.pin.InDoubt() && r.Keys != nil { // a change that has waited may have a key of the configuration that was revoked
+			r.Keys.Fetch(ctx)
 		}
 		r.pin.Confirm()
 	}

@@ -202,13 +202,17 @@ func TestServerWithoutMastersIsClosedOnlyIfAHandoverIsDue(t *testing.T) {
 	}
 }
 
+type fetchFunc func()
+
+func (f fetchFunc) Fetch(context.Context) { f() }
+
 func TestOnlyMastersOfTheOwnStoreEndTheDoubt(t *testing.T) {
 	d := newSharedDatabase(t)
 	own, trial := d.server(realStore, 0), d.server(trialStore, 0)
 	own.beginInDoubt()
 	trial.beginInDoubt()
 	var fetches []bool
-	own.FetchKeys = func(context.Context) { fetches = append(fetches, own.pin.InDoubt()) }
+	own.Keys = fetchFunc(func() { fetches = append(fetches, own.pin.InDoubt()) })
 	for _, away := range []bool{true, false} {
 		d.mastersAway.Store(away)
 		if _ = d.run(3, own, trial); own.pin.InDoubt() != away || !trial.pin.InDoubt() {

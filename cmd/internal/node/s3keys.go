@@ -48,8 +48,8 @@ func (k *gatewayKeys) rights() filer.Keys {
 	return nil
 }
 
-// fetch asks the masters now, if they have not yet reported the keys.
-func (k *gatewayKeys) fetch(ctx context.Context) {
+// Fetch asks the masters now, if they have not yet reported the keys.
+func (k *gatewayKeys) Fetch(ctx context.Context) {
 	if k.ring != nil && !k.ring.Complete() {
 		k.ring.Refresh(ctx)
 	}
