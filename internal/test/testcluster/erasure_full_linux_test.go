@@ -31,20 +31,17 @@ func TestFullDisksWithCodedVolumes(t *testing.T) {
 		return stored
 	}
 	c.WaitWritable()
-	// About forty volumes are encoded one after another, which takes a busy machine minutes. So each gain of space has its own wait.
-	const calmLooks = 20
-	for calm := 0; calm < calmLooks; {
-		testcluster.WaitFor(t, "more blobs fit, or nothing more is encoded", func() error {
-			stored, status := fillUp(), string(testcluster.Do(http.MethodGet, m.URL("/vol/erasure"), "").Body)
-			if calm++; stored > 0 || strings.Contains(status, `"doing"`) {
-				calm = 0
-			}
-			if stored == 0 && calm < calmLooks {
-				return fmt.Errorf("%d blobs are stored: %.500s", len(s.fids), status)
-			}
-			return nil
-		})
-	}
+	calm := 0
+	testcluster.WaitFor(t, "the disks are full, and nothing more is encoded", func() error {
+		stored, status := fillUp(), string(testcluster.Do(http.MethodGet, m.URL("/vol/erasure"), "").Body)
+		if calm++; stored > 0 || strings.Contains(status, `"doing"`) {
+			calm = 0
+		}
+		if calm < 20 {
+			return fmt.Errorf("%d blobs are stored: %.500s", len(s.fids), status)
+		}
+		return nil
+	})
 	before := len(s.fids)
 	var kept []string
 	for i, fid := range s.fids {
