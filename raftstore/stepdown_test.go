@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	diskstate "weed/internal/disk"
 	"weed/internal/test/diskfault"
 )
 
@@ -28,7 +29,7 @@ func (ns nodes) withFaults(t *testing.T) map[*node]*diskfault.Switch {
 func TestLeaderWithABadDiskStepsDown(t *testing.T) {
 	t.Parallel()
 	for text, fault := range map[string]error{"does not respond": diskfault.ErrHang, "a full disk": syscall.ENOSPC, "a failed disk": syscall.EIO,
-		"a read-only disk": syscall.EROFS} {
+		"a read-only disk": syscall.EROFS, "an empty directory helps only if other servers have its data": diskstate.ErrMissing} {
 		for _, idle := range []bool{false, true} {
 			inFakeTime(t, 3, func(t *testing.T, ns nodes) {
 				disks := ns.withFaults(t)
