@@ -31,6 +31,8 @@ const (
 	lookEvery = 200 * time.Millisecond
 	// verdictWait is how long the start of a server with an empty store waits for masters that do not respond.
 	verdictWait = 2 * time.Second
+	// keysWait is how long a report waits for the keys. It leaves time for the report's other steps, and the next report asks again.
+	keysWait = watchTime / 4
 	// lastReportTime bounds the report of a server that stops.
 	lastReportTime = 500 * time.Millisecond
 )
@@ -50,13 +52,13 @@ type Enrollment struct {
 	Former *wire.FormerStore
 	// Sites reports the problems of links with other sites, as a SitePort does. It may be nil.
 	Sites interface{ Trouble() string }
-	// Keys asks the masters for the keys, unless the server has them. It may be nil.
-	Keys interface{ Fetch(context.Context) }
+	// Keys reports whether the server has heard which keys were revoked, as a keyring.Ring does. It may be nil.
+	Keys interface{ Settled(context.Context) bool }
 }
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
 // If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names
-// is read at once, but changed only after the first verdict.
+// is read at once. It is changed, and the server is ready, only after the first verdict and when e.Keys are settled.
 // Run also ends with an error if another server has given the store to other masters.
 func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(context.Context) error) error {
 	deps, err := deps.withDefaults()
@@ -308,10 +310,7 @@ func (r *storeReporter) send(ctx context.Context) error {
 		if r.deps.Clock != nil {
 			r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
 		}
-		if r.pin.InDoubt() && r.Keys != nil { // a change that has waited may have a key of the configuration that was revoked
-			r.Keys.Fetch(ctx)
-		}
-		r.pin.Confirm()
+		r.endDoubt(ctx)
 	}
 	switch {
 	case errors.Is(err, client.ErrNoStores): // such masters accept every store

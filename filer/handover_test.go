@@ -202,25 +202,37 @@ func TestServerWithoutMastersIsClosedOnlyIfAHandoverIsDue(t *testing.T) {
 	}
 }
 
-type fetchFunc func()
-
-func (f fetchFunc) Fetch(context.Context) { f() }
-
 func TestOnlyMastersOfTheOwnStoreEndTheDoubt(t *testing.T) {
 	d := newSharedDatabase(t)
 	own, trial := d.server(realStore, 0), d.server(trialStore, 0)
 	own.beginInDoubt()
 	trial.beginInDoubt()
-	var fetches []bool
-	own.Keys = fetchFunc(func() { fetches = append(fetches, own.pin.InDoubt()) })
 	for _, away := range []bool{true, false} {
 		d.mastersAway.Store(away)
 		if _ = d.run(3, own, trial); own.pin.InDoubt() != away || !trial.pin.InDoubt() {
 			t.Errorf("masters away: %v, real server in doubt: %v, trial in doubt: %v", away, own.pin.InDoubt(), trial.pin.InDoubt())
 		}
 	}
-	if len(fetches) != 1 || !fetches[0] {
-		t.Errorf("in doubt at each fetch of the keys: %v, want one fetch before the doubt ends", fetches)
+}
+
+type settledFunc func(context.Context) bool
+
+func (f settledFunc) Settled(ctx context.Context) bool { return f(ctx) }
+
+func TestDoubtLastsWhileTheMastersHangOnTheKeys(t *testing.T) {
+	d := newSharedDatabase(t)
+	r := d.server(realStore, 0)
+	r.beginInDoubt()
+	r.Keys = settledFunc(func(ctx context.Context) bool {
+		<-ctx.Done()
+		return false
+	})
+	if err := d.run(1, r); err != nil || !r.pin.InDoubt() {
+		t.Fatalf("without the keys, in doubt: %v, and the report ends with %v", r.pin.InDoubt(), err)
+	}
+	r.Keys = settledFunc(func(context.Context) bool { return true })
+	if err := d.run(1, r); err != nil || r.pin.InDoubt() {
+		t.Errorf("with the keys, in doubt: %v, and the report ends with %v", r.pin.InDoubt(), err)
 	}
 }
 

@@ -48,6 +48,16 @@ func (r *storeReporter) beginInDoubt() {
 	}
 }
 
+// endDoubt follows a verdict of the store's own masters. It waits for the keys too, because a change may come with a key of the
+// configuration that was revoked.
+func (r *storeReporter) endDoubt(ctx context.Context) {
+	within, cancel := context.WithTimeout(ctx, keysWait)
+	defer cancel()
+	if r.pin.InDoubt() && (r.Keys == nil || r.Keys.Settled(within)) {
+		r.pin.Confirm()
+	}
+}
+
 // pinStore follows the first look at the metadata. If there is nothing to hand over, the server serves reads without its masters, as any other does.
 func (r *storeReporter) pinStore(s identity.Status) {
 	r.pin.Set(s.Line)

@@ -1,11 +1,16 @@
 package keyring
 
 import (
+	"context"
 	"errors"
+	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	"weed/client"
 	"weed/internal/security/secret"
+	"weed/internal/wire"
 	"weed/s3/request"
 	"weed/s3/s3err"
 	"weed/s3/signature"
@@ -30,4 +35,43 @@ func TestAKeyIsNotUnknownBeforeTheMastersHaveAnswered(t *testing.T) {
 		}
 		ring.Refresh(t.Context())
 	}
+}
+
+func TestOnlyTheKeysOrARefusalSettleARing(t *testing.T) {
+	for name, c := range map[string]struct {
+		away error
+		want bool
+	}{
+		"keys":           {nil, true},
+		"another secret": {&client.StatusError{Status: http.StatusUnauthorized}, true},
+		"no leader":      {&client.StatusError{Status: http.StatusServiceUnavailable}, false},
+		"a fault":        {&client.StatusError{Status: http.StatusInternalServerError}, false},
+		"no response":    {context.DeadlineExceeded, false},
+	} {
+		ring := New(Config{Records: Records{Masters: &fakeMasters{away: c.away}, Secret: secret.New()}})
+		if got := ring.Settled(t.Context()); got != c.want {
+			t.Errorf("%s: settled: %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+type hangingMasters struct{ fakeMasters }
+
+func (*hangingMasters) S3Keys(ctx context.Context, known wire.S3Keys) (wire.S3Keys, error) {
+	<-ctx.Done()
+	return known, ctx.Err()
+}
+
+func TestAHangingRefreshHoldsNoCallerBeyondItsDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ring := New(Config{Records: Records{Masters: &hangingMasters{}, Secret: secret.New()}})
+		go ring.Run(t.Context())
+		synctest.Wait()
+		within, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		began := time.Now()
+		if settled := ring.Settled(within); settled || time.Since(began) != time.Second {
+			t.Errorf("settled: %v after %v, want false after one second", settled, time.Since(began))
+		}
+	})
 }

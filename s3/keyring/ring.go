@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"weed/client"
 	"weed/internal/security/auth"
@@ -38,7 +39,7 @@ type Ring struct {
 	now  atomic.Pointer[opened]
 	away *outage.Outage // of the masters
 
-	refreshing sync.Mutex // so that an older answer never replaces a newer one
+	refreshing *semaphore.Weighted // so that an older answer never replaces a newer one
 }
 
 // patience is how long the masters may take for an answer.
@@ -50,7 +51,7 @@ func New(cfg Config) *Ring {
 		cfg.Logger = slog.New(slog.DiscardHandler)
 	}
 	cfg.Every = cmp.Or(cfg.Every, time.Second)
-	r := &Ring{cfg: cfg, log: cfg.Logger, away: outage.New(cfg.Logger, outage.Grace,
+	r := &Ring{cfg: cfg, log: cfg.Logger, refreshing: semaphore.NewWeighted(1), away: outage.New(cfg.Logger, outage.Grace,
 		"the masters do not report the S3 keys: the known keys stay valid", "the masters report the S3 keys again")}
 	r.now.Store(&opened{})
 	return r
@@ -246,12 +247,24 @@ func (r *Ring) Records() *Records {
 // Refresh asks the masters now, so that a change that was just made counts here at once. After a failure Run catches up.
 func (r *Ring) Refresh(ctx context.Context) { _ = r.refresh(ctx) }
 
+// Settled reports whether the ring has learned what it can about revoked keys. Until then it asks the masters.
+// A refusal settles the question too: those masters do not share the ring's secret, so waiting would never end.
+func (r *Ring) Settled(ctx context.Context) bool {
+	if r.Complete() {
+		return true
+	}
+	err := r.refresh(ctx)
+	return err == nil || errors.Is(err, client.ErrForbidden)
+}
+
 // refresh asks the masters whether anything has changed. Each revision starts with empty caches, so no revoked right outlives it.
 func (r *Ring) refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	r.refreshing.Lock()
-	defer r.refreshing.Unlock()
+	if err := r.refreshing.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer r.refreshing.Release(1)
 	before := r.now.Load()
 	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
 	opener := r.Records()

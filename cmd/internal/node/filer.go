@@ -217,7 +217,10 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	n.start.watch()
 	var sites lateSites
 	enrollment := stores.enrollment(n.ip, cmp.Or(own.Address, g.address))
-	enrollment.Sites, enrollment.Keys = &sites, keys
+	enrollment.Sites = &sites
+	if keys.ring != nil {
+		enrollment.Keys = keys.ring
+	}
 	err = enrollment.Run(ctx, cfg, deps, func(ctx context.Context) error {
 		if g.alone {
 			b, err := filer.NewBackend(cfg, deps)

@@ -48,13 +48,6 @@ func (k *gatewayKeys) rights() filer.Keys {
 	return nil
 }
 
-// Fetch asks the masters now, if they have not yet reported the keys.
-func (k *gatewayKeys) Fetch(ctx context.Context) {
-	if k.ring != nil && !k.ring.Complete() {
-		k.ring.Refresh(ctx)
-	}
-}
-
 // masterPatience is how long a master or a volume server waits for a master that stands still before it asks another one for keys.
 const masterPatience = 2 * time.Second
 

@@ -126,7 +126,8 @@ func (p *Pin) Refusal() string {
 // ErrInDoubt is what a server in doubt says to changes and to checks of its readiness.
 var ErrInDoubt = errors.New("this server accepts no changes until it has reached its metadata and its masters once: see weed status")
 
-// Doubt says that the server must change nothing until Confirm, because its data may belong to another store than its masters.
+// Doubt says that the server must change nothing, and is not ready, until Confirm. Its data may belong to another store than its
+// masters, and its configuration may have revoked keys.
 func (p *Pin) Doubt() { p.doubt.CompareAndSwap(nil, new(make(chan struct{}))) }
 
 // Confirm ends the doubt.

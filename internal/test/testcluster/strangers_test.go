@@ -299,7 +299,7 @@ func TestSurvivingMetadataServesARestoredStoreOnlyWhenAsked(t *testing.T) {
 	}
 }
 
-// Deletions and small objects need no master, and masters that are down may turn out to be those of a trial.
+// Deletions and small objects need no master, and masters that are down may turn out to belong to a trial.
 func TestMetadataIsOnlyReadUntilItsMastersRespond(t *testing.T) {
 	t.Parallel()
 	p, old := oneMachine(t)
