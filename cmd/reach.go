@@ -14,7 +14,7 @@ func nameServer(err error) error {
 	var none *client.NoMasterError
 	switch {
 	case errors.As(err, &none):
-		return fmt.Errorf("%w; name one with -master=host:port", none)
+		return fmt.Errorf("%w; start the master, or name another with -master=host:port", none)
 	case errors.Is(err, client.ErrNoFreeVolumes):
 		return fmt.Errorf("%w Start a volume server, or one with a larger -max", err)
 	}

@@ -17,7 +17,7 @@ func TestToolsWithoutServer(t *testing.T) {
 	t.Chdir(t.TempDir())
 	file := testfiles.Write(t, filepath.Join(t.TempDir(), "a"), []byte("a"))
 	addr, filer := freeport.Addr(t), freeport.Addr(t)
-	noMaster := ": no master responds at " + addr + ": connection refused; name one with -"
+	noMaster := ": no master responds at " + addr + ": connection refused; start the master, or name another with -"
 	for _, c := range []struct{ line, stdout, stderr string }{
 		{"benchmark -n=10 -server=" + addr, "", noMaster + "master=host:port"},
 		{"benchmark -n=10 -json -server=" + addr, "{\n", noMaster + "master=host:port"},
@@ -50,8 +50,8 @@ func TestToolsWithAnotherServer(t *testing.T) {
 	defer other.Close()
 	addr := other.Listener.Addr().String()
 	for line, want := range map[string]string{
-		"benchmark -n=10 -server=" + addr:              "benchmark: no master responds at " + addr + ": another kind of server responds; name one with -master=host:port",
-		"shell -c volume.list -master=" + addr:         "shell: volume.list: no master responds at " + addr + ": another kind of server responds; name one with -master=host:port",
+		"benchmark -n=10 -server=" + addr:              "benchmark: no master responds at " + addr + ": another kind of server responds; start the master, or name another with -master=host:port",
+		"shell -c volume.list -master=" + addr:         "shell: volume.list: no master responds at " + addr + ": another kind of server responds; start the master, or name another with -master=host:port",
 		"shell -c fs.ls -filer=" + addr:                "shell: fs.ls: no filer responds at " + addr + ": another kind of server responds; name one with -filer=host:port, or start \"weed server\" with -filer",
 		"filer.copy " + file + " http://" + addr + "/": "filer.copy: no filer responds at " + addr + ": another kind of server responds; the last argument names it",
 	} {

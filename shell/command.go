@@ -192,7 +192,7 @@ func explain(err error) error {
 	case errors.As(err, &refused):
 		return errors.New(listCommands.Replace(refused.Message))
 	case errors.As(err, &none):
-		return fmt.Errorf("%w; name one with -master=host:port", none)
+		return fmt.Errorf("%w; start the master, or name another with -master=host:port", none)
 	case errors.As(err, &noFiler):
 		return fmt.Errorf("%w; name one with -filer=host:port, or start \"weed server\" with -filer", noFiler)
 	}
