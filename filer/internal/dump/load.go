@@ -14,11 +14,6 @@ import (
 	"weed/filer/store"
 	"weed/internal/meta/capability"
 	"weed/internal/meta/format"
-	"weed/internal/text/plaintext"
-)
-
-const (
-	maxEntryLine = 64 << 20 // bytes of one entry as JSON
 )
 
 // Result is the outcome of Load.
@@ -102,8 +97,7 @@ func (d *Dumper) Load(ctx context.Context, body io.Reader, admin func() error) (
 	if err != nil {
 		return Result{}, err
 	}
-	lines := bufio.NewScanner(plaintext.NewReader(body))
-	lines.Buffer(make([]byte, 64<<10), maxEntryLine)
+	lines := scanLines(body)
 	l := loader{dumper: d, owners: known, slots: make(chan struct{}, loadersAtOnce), admin: sync.OnceValue(admin)}
 	if census := capability.Of(d.Buckets.Store).Census; census != nil {
 		if empty, err := format.IsEmpty(ctx, d.Buckets.Store); err != nil {
