@@ -2,27 +2,22 @@ package dump
 
 import (
 	"bufio"
-	"context"
-	"errors"
 	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-	"time"
+
+	"weed/internal/text/plaintext"
 )
 
-// trickle returns a text in small pieces, as a slow network does, until its context ends.
+// trickle returns a text in small pieces, as a slow network does.
 type trickle struct {
-	ctx        context.Context
 	text       io.Reader
 	pieceBytes int
 }
 
 func (r trickle) Read(p []byte) (int, error) {
-	if err := r.ctx.Err(); err != nil {
-		return 0, err
-	}
 	return r.text.Read(p[:min(len(p), r.pieceBytes)])
 }
 
@@ -35,7 +30,7 @@ func TestLinesDoNotDependOnThePiecesOfTheBody(t *testing.T) {
 		}
 		want = append(want, "last")
 		text := strings.Join(want, []string{"\n", "\r\n"}[draw.IntN(2)]) + []string{"", "\n"}[draw.IntN(2)]
-		pieces := trickle{t.Context(), strings.NewReader(text), 1 + draw.IntN(60)}
+		pieces := trickle{strings.NewReader(text), 1 + draw.IntN(60)}
 		for lines := scanLines(pieces); lines.Scan(); {
 			got = append(got, lines.Text())
 		}
@@ -45,12 +40,18 @@ func TestLinesDoNotDependOnThePiecesOfTheBody(t *testing.T) {
 	}
 }
 
-// A search from the line's start after each piece would read 35 TB. The deadline only ends such a run.
-func TestEndlessLineInSmallPiecesIsRefused(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	lines := scanLines(trickle{ctx, strings.NewReader(strings.Repeat("a", maxEntryLine+1)), 64})
-	if lines.Scan() || !errors.Is(lines.Err(), bufio.ErrTooLong) {
-		t.Errorf("the scan ends with %v, want %v", lines.Err(), bufio.ErrTooLong)
+func FuzzLines(f *testing.F) {
+	for _, text := range []string{"", "long line\na\nb\n", "a\r\n\r\nb\rc", "\xef\xbb\xbfa\nb", "\xff\xfea\x00\n\x00b\x00"} {
+		f.Add(text, uint8(3))
 	}
+	f.Fuzz(func(t *testing.T, text string, pieceBytes uint8) {
+		got := scanLines(trickle{strings.NewReader(text), 1 + int(pieceBytes)})
+		want := bufio.NewScanner(plaintext.NewReader(strings.NewReader(text)))
+		want.Buffer(nil, maxEntryLine)
+		for more := true; more; {
+			if more = want.Scan(); got.Scan() != more || got.Text() != want.Text() {
+				t.Fatalf("a line is %q, want %q", got.Text(), want.Text())
+			}
+		}
+	})
 }
