@@ -35,7 +35,7 @@ func newSituation(machines, disks int) *situation {
 	for i := range machines * disks {
 		host := fmt.Sprint("nas", 1+i/disks)
 		s.Servers = append(s.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: fmt.Sprint(host, ":", 8080+i%disks), Machine: host, FreeSlots: 9,
-			Disks: []wire.Disk{{Dir: fmt.Sprint("/mnt/d", 1+i%disks), TotalBytes: 4 * tib, FreeBytes: 3 * tib, SpareBytes: 3 * tib}}})
+			Disks: []wire.Disk{{Dir: fmt.Sprint("/mnt/d", 1+i%disks), Volumes: 9, TotalBytes: 4 * tib, FreeBytes: 3 * tib, SpareBytes: 3 * tib}}})
 	}
 	return s
 }
@@ -82,6 +82,11 @@ var situations = []struct {
 		s.failDisk(1)
 		d := &s.Servers[1].Disks[0]
 		d.State, d.Blank = "missing", true
+	}},
+	{"its replacement was mounted before a restart", 1, 4, func(s *situation) {
+		s.degrade(wire.TroubleColumnMissing, wire.Work{})
+		d := &s.Servers[1].Disks[0]
+		d.Volumes, d.FreeBytes = 0, d.TotalBytes
 	}},
 	{"its master moves to another disk", 1, 4, func(s *situation) { s.masters.Members[0].MissingSeconds, s.masters.Members[0].Machine = 9, "nas1" }},
 	{"its replacement is being filled", 1, 4, func(s *situation) {

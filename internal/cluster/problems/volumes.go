@@ -65,6 +65,28 @@ func withoutUnrestored(all []Problem, o *wire.Overview) []Problem {
 	return slices.DeleteFunc(all, func(p Problem) bool { return isUnsent(p) || p.Kind == RepairStuck })
 }
 
+// withEmptyDisks names the likely cause of data that is missing although all disks work. A server takes a directory that is empty at its
+// start for a new disk, so no problem names that disk.
+func withEmptyDisks(all []Problem, o *wire.Overview) []Problem {
+	i := slices.IndexFunc(all, func(p Problem) bool { return p.Kind == CopiesMissing || p.Kind == ColumnsMissing })
+	if i < 0 || slices.ContainsFunc(Servers(o), hasLoss) {
+		return all
+	}
+	var names []string
+	for _, s := range o.Servers {
+		for _, d := range s.Disks {
+			// Releases up to 0.3.0 report neither the size nor the volumes of a disk.
+			if s.Role == wire.RoleVolume && d.TotalBytes > 0 && d.Volumes+d.Shards == 0 && d.Use == "" && !d.MetadataOnly {
+				names = append(names, inOneLine(d.Dir+" on "+hostOf(s.Address)))
+			}
+		}
+	}
+	if names != nil {
+		all[i].Then = "All disks work, but " + some(names, ", ") + " may be new or wiped. " + all[i].Then
+	}
+	return all
+}
+
 // maxVolumes bounds Problem.Volumes.
 const maxVolumes = 10
 

@@ -126,6 +126,9 @@ func Progress(o *wire.Overview, w wire.Work) string {
 	if w.DoneBytes > 0 {
 		text += fmt.Sprintf(", %d %% done", 100*w.DoneBytes/(w.DoneBytes+w.LeftBytes))
 	}
+	if w.Kind == wire.WorkRepair && w.Stuck == "" && !IsRepairing(o) && slices.ContainsFunc(Servers(o), hasLoss) {
+		return text + ". It waits for a disk that is out of service."
+	}
 	return text + ". " + Outlook(w)
 }
 
