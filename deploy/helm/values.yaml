@@ -1,4 +1,4 @@
-# docs/reference/kubernetes.md explains these values.
+# docs/reference/kubernetes.md shows how to install, grow and upgrade a store.
 
 # 1, or 3 and more. The first three pods keep the metadata. Further pods add space and bandwidth.
 replicas: 1

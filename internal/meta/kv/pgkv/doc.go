@@ -1,4 +1,4 @@
-// Package pgkv is a kv.Shared on PostgreSQL. Any number of processes use the same tables. docs/reference/databases.md lists the tables.
+// Package pgkv is a kv.Shared on PostgreSQL. Any number of processes use the same tables. FORMAT.md lists the tables.
 //
 // Updates are optimistic, and take two round trips:
 //
