@@ -17,6 +17,9 @@ import (
 // ErrS3KeysChanged says that the access keys of S3 clients have changed since the revision that a change was meant for.
 var ErrS3KeysChanged = errors.New("the keys of S3 clients have changed meanwhile")
 
+// ErrNoS3Keys says that the leading master runs a release that keeps no access keys.
+var ErrNoS3Keys = errors.New("the leading master runs a release without S3 keys: upgrade it")
+
 // S3Keys asks the masters for the records of all access keys for S3 clients, whose secrets are sealed. It returns known
 // itself if nothing has changed since; the zero value knows nothing. Package s3/keyring opens the records.
 //
@@ -69,7 +72,7 @@ func (c *Client) changeS3Key(ctx context.Context, path string, change wire.S3Key
 // lacksS3Keys says what helps if the master does not know the question.
 func lacksS3Keys(err error) error {
 	if errors.Is(err, ErrNotFound) {
-		return errors.New("the leading master runs a release without S3 keys: upgrade it")
+		return ErrNoS3Keys
 	}
 	return err
 }

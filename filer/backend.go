@@ -118,7 +118,7 @@ func (b *Backend) Run(ctx context.Context) error {
 	group.Go(func() { b.parts.Rules.Follow(b.parts.Life) })
 	group.Go(func() { b.watch(b.parts.Life) })
 	defer context.AfterFunc(ctx, b.stopServing)()
-	if b.cfg.Guard.Store().AwaitConfirmation(ctx) { // a trial must not expire, send or delete anything by the real store's metadata
+	if b.cfg.Guard.Store().AwaitConfirmation(ctx) == nil { // a trial must not expire, send or delete anything by the real store's metadata
 		b.startWorkers(&group)
 		b.parts.Chunks.Run(ctx)
 	}

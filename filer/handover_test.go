@@ -227,8 +227,8 @@ func TestDoubtLastsWhileTheMastersHangOnTheKeys(t *testing.T) {
 		<-ctx.Done()
 		return false
 	})
-	if err := d.run(1, r); err != nil || !r.pin.InDoubt() {
-		t.Fatalf("without the keys, in doubt: %v, and the report ends with %v", r.pin.InDoubt(), err)
+	if err := d.run(1, r); err != nil || !r.pin.LacksKeys() {
+		t.Fatalf("without the keys, in doubt for that reason: %v, and the report ends with %v", r.pin.LacksKeys(), err)
 	}
 	r.Keys = settledFunc(func(context.Context) bool { return true })
 	if err := d.run(1, r); err != nil || r.pin.InDoubt() {

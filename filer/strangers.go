@@ -51,10 +51,15 @@ func (r *storeReporter) beginInDoubt() {
 // endDoubt follows a verdict of the store's own masters. It waits for the keys too, because a change may come with a key of the
 // configuration that was revoked.
 func (r *storeReporter) endDoubt(ctx context.Context) {
+	if !r.pin.InDoubt() {
+		return
+	}
 	within, cancel := context.WithTimeout(ctx, keysWait)
 	defer cancel()
-	if r.pin.InDoubt() && (r.Keys == nil || r.Keys.Settled(within)) {
+	if r.Keys == nil || r.Keys.Settled(within) {
 		r.pin.Confirm()
+	} else {
+		r.pin.NoteMissingKeys()
 	}
 }
 

@@ -46,7 +46,7 @@ func (s *Server) ensureBucket(ctx context.Context, name string) error {
 	if _, missing := s.settings.Read(ctx, name); missing == nil { // a store that refuses writes may have it from an earlier start
 		return nil
 	}
-	if !s.cfg.Guard.Store().AwaitConfirmation(ctx) {
+	if s.cfg.Guard.Store().AwaitConfirmation(ctx) != nil {
 		return ctx.Err()
 	}
 	_, err := s.createBucket(ctx, name, objects.Bucket{Owner: access.Root, Ownership: s.ownership})

@@ -105,11 +105,10 @@ var errLacksBuckets = errors.New("the buckets that the start asks for do not exi
 // serveReady says whether the store answers, and takes writes. It waits for the masters as a write does, so a start causes no alarm.
 func (s *Server) serveReady(ctx *fasthttp.RequestCtx) {
 	s.serveCheck(ctx, func(limited context.Context) error {
-		err := s.buckets.Ping(limited)
-		if err == nil && !s.cfg.Guard.Store().AwaitConfirmation(limited) {
-			return clusterid.ErrInDoubt
+		if err := s.buckets.Ping(limited); err != nil {
+			return err
 		}
-		return err
+		return s.cfg.Guard.Store().AwaitConfirmation(limited)
 	})
 }
 
@@ -138,7 +137,7 @@ func (s *Server) serveCheck(ctx *fasthttp.RequestCtx, check func(context.Context
 			text = store.DamageAdvice
 		} else if errors.Is(err, store.ErrDiskFailed) {
 			text = store.ErrDiskFailed.Error()
-		} else if errors.Is(err, errLacksBuckets) || errors.Is(err, clusterid.ErrInDoubt) {
+		} else if errors.Is(err, errLacksBuckets) || errors.Is(err, clusterid.ErrInDoubt) || errors.Is(err, clusterid.ErrLacksKeys) {
 			text = err.Error()
 		}
 		ctx.Response.SetBodyString(`{"error":"` + text + `"}`)

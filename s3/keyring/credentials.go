@@ -82,7 +82,7 @@ func (o *opened) unbound(name string) *credential {
 	if key.Disabled {
 		return &credential{}
 	}
-	if !found || !isKey(name) && name != User.record(key.Identity) {
+	if !found || o.with == nil || !isKey(name) && name != User.record(key.Identity) {
 		return nil
 	}
 	who, err := o.all.identity(&key)

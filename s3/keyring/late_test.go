@@ -37,13 +37,14 @@ func TestAKeyIsNotUnknownBeforeTheMastersHaveAnswered(t *testing.T) {
 	}
 }
 
-func TestOnlyTheKeysOrARefusalSettleARing(t *testing.T) {
+func TestOnlyTheKeysOrMastersWithoutKeysSettleARing(t *testing.T) {
 	for name, c := range map[string]struct {
 		away error
 		want bool
 	}{
 		"keys":           {nil, true},
-		"another secret": {&client.StatusError{Status: http.StatusUnauthorized}, true},
+		"another secret": {&client.StatusError{Status: http.StatusUnauthorized}, false},
+		"an old release": {client.ErrNoS3Keys, true},
 		"no leader":      {&client.StatusError{Status: http.StatusServiceUnavailable}, false},
 		"a fault":        {&client.StatusError{Status: http.StatusInternalServerError}, false},
 		"no response":    {context.DeadlineExceeded, false},
@@ -51,6 +52,11 @@ func TestOnlyTheKeysOrARefusalSettleARing(t *testing.T) {
 		ring := New(Config{Records: Records{Masters: &fakeMasters{away: c.away}, Secret: secret.New()}})
 		if got := ring.Settled(t.Context()); got != c.want {
 			t.Errorf("%s: settled: %v, want %v", name, got, c.want)
+		}
+		late, cancel := context.WithCancel(t.Context()) // slow masters respond only to Run
+		cancel()
+		if got := ring.Settled(late); got != c.want {
+			t.Errorf("%s: settled without time for a request: %v, want %v", name, got, c.want)
 		}
 	}
 }

@@ -110,10 +110,15 @@ func (t trace) keepTombstones(into map[string]string, n int) {
 
 // refuseConfigured ends the keys of the gateway's own configuration that an administrator has revoked in the cluster. Otherwise the
 // deletion of a stored key would bring back the rights that the configuration gives to the same key.
+//
+// All marks of a revocation are readable without the secret. A server with no secret, or with another secret, obeys them too, because
+// a mark can only take rights away.
 func (r *Ring) refuseConfigured(next, before *opened) {
 	refuse := func(name, remedy string) {
-		if _, stored := next.all.lookup(name); stored {
+		if k, stored := next.all.lookup(name); stored && k.Err == nil { // the record takes the place of the configuration
 			return
+		} else if stored {
+			remedy = "configure another access key, or give this server the secret of the cluster, with which it follows the stored record"
 		}
 		c := credential{}
 		if name == anonymousRecord {
@@ -129,11 +134,26 @@ func (r *Ring) refuseConfigured(next, before *opened) {
 		user := next.all.record(User.record(who.Name))
 		if next.all.traces.wasDeleted("", accessKey) {
 			refuse(accessKey, "configure another access key, or store this key again with s3.key.create -accessKey")
-		} else if user.Err == nil && user.isDisabled() && who.Name != access.Root {
+		} else if user.isDisabled() && who.Name != access.Root || next.all.dependsOnDisabled(accessKey) {
 			refuse(accessKey, "user.disable -undo "+who.Name)
 		}
 	}
 	if r.cfg.Own != nil && next.all.traces.wasDeleted("", anonymousRecord) && own.Of("").HasRights() {
 		refuse(anonymousRecord, "give the rights again with user.set -actions=LIST anonymous")
 	}
+}
+
+// dependsOnDisabled reports whether a stored key, one of its ancestors, or one of their users is disabled. It needs no secret.
+func (d *directory) dependsOnDisabled(accessKey string) bool {
+	for range 1 + maxAncestors {
+		k, stored := d.lookup(accessKey)
+		if !stored {
+			return false
+		}
+		if user := d.record(User.record(k.Identity)); k.isDisabled() || user.isDisabled() {
+			return true
+		}
+		accessKey = k.Parent
+	}
+	return true // boundTo refuses such a key, too
 }

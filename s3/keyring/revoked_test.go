@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -253,6 +254,43 @@ func TestConfigurationBringsNoDeletedKeyBack(t *testing.T) {
 	s.accepts("other", "ann", "former", "other")
 	s.must(s.Records().Add(ctx, Key{AccessKey: "ann", Secret: "long enough", Identity: "ann"}))
 	s.accepts("ann", "ann")
+}
+
+func TestRevocationsNeedNoSecret(t *testing.T) {
+	all := []string{"stored", "unstored", "disabled", "deleted", "replaced", "child", "ofAnn", "ann"}
+	var identities []string
+	for _, name := range all {
+		identities = append(identities, fmt.Sprintf(`{"name": %q, "actions": ["Admin"], "credentials": [{"accessKey": %[1]q, "secretKey": "configured"}]}`, name))
+	}
+	own, err := access.ReadIdentities(strings.NewReader(`{"identities": [` + strings.Join(identities, ",") + `]}`))
+	for name, its := range map[string]*secret.Secret{"no secret": nil, "another secret": secret.New()} {
+		t.Run(name, func(t *testing.T) {
+			s, ctx := newSite(t, nil), t.Context()
+			add := func(accessKey, parent string) error {
+				return s.Records().Add(ctx, Key{AccessKey: accessKey, Secret: "long enough", Identity: "ops", Actions: []string{"Admin"}, Parent: parent})
+			}
+			gateway := site{New(Config{Records: Records{Masters: s.cfg.Masters, Secret: its}, Own: own}), t}
+			_, userErr := s.Records().Set(ctx, User, "ann", func(e *Entry) { e.Actions = []string{"Read"} })
+			gateway.must(err, userErr, add("stored", ""), add("disabled", ""), add("deleted", ""), add("replaced", ""),
+				add("child", "disabled"), s.Records().Add(ctx, Key{AccessKey: "ofAnn", Secret: "long enough", Identity: "ann"}))
+			gateway.accepts(strings.Join(all, " "), slices.Clone(all)...)
+
+			s.disableUser("ann", true)
+			gateway.must(s.Records().Disable(ctx, "disabled", true), s.Records().Delete(ctx, "deleted"), s.Records().Delete(ctx, "replaced"),
+				add("replaced", ""))
+			gateway.accepts("stored unstored", slices.Clone(all)...)
+
+			s.disableUser("ann", false)
+			gateway.must(s.Records().Disable(ctx, "disabled", false))
+			gateway.accepts("stored unstored disabled child ofAnn ann", slices.Clone(all)...)
+		})
+	}
+}
+
+func TestRingWithoutASecretExpectsNoKeysFromTheMasters(t *testing.T) {
+	if known, err := New(Config{}).Knows("unknown", "secret"); known || err != nil {
+		t.Errorf("known: %v, with %v, want a plain refusal", known, err)
+	}
 }
 
 func TestFullTraceKeepsItsNewestTombstones(t *testing.T) {

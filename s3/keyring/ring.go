@@ -30,7 +30,7 @@ type Config struct {
 }
 
 // Ring is the keys that a gateway knows: those of its own configuration, and those that the masters keep. It may be asked by
-// many goroutines at once, and answers from memory.
+// many goroutines at once, and answers from memory. Without a secret, a Ring has only the keys of its configuration that were not revoked.
 type Ring struct {
 	mirrors atomic.Pointer[func(site, bucket string) bool]
 
@@ -38,6 +38,8 @@ type Ring struct {
 	log  *slog.Logger
 	now  atomic.Pointer[opened]
 	away *outage.Outage // of the masters
+
+	oldMasters atomic.Bool // a leader of a release that keeps no keys has responded
 
 	refreshing *semaphore.Weighted // so that an older answer never replaces a newer one
 }
@@ -147,7 +149,7 @@ func (r *Ring) Knows(accessKey, secret string) (bool, error) {
 		return auth.Matches(c.hash, secret), nil
 	}
 	own := cmp.Or(r.cfg.Own, noIdentities)
-	if _, found := own.Secret(accessKey); !found && now.all == nil {
+	if _, found := own.Secret(accessKey); !found && now.all == nil && r.secret() != nil {
 		return false, errUnheard
 	}
 	return own.Knows(accessKey, secret)
@@ -201,7 +203,7 @@ const revocationWait = 3 * time.Second
 func (r *Ring) awaitRevocations(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, revocationWait)
 	defer cancel()
-	for r.refresh(ctx) != nil && pause.For(ctx, revocationWait/30) {
+	for !r.Settled(ctx) && pause.For(ctx, revocationWait/30) {
 	}
 }
 
@@ -247,14 +249,13 @@ func (r *Ring) Records() *Records {
 // Refresh asks the masters now, so that a change that was just made counts here at once. After a failure Run catches up.
 func (r *Ring) Refresh(ctx context.Context) { _ = r.refresh(ctx) }
 
-// Settled reports whether the ring has learned what it can about revoked keys. Until then it asks the masters.
-// A refusal settles the question too: those masters do not share the ring's secret, so waiting would never end.
+// Settled reports whether the ring knows which keys were revoked. Until then it asks the masters. A refusal settles nothing, but masters
+// of a release without keys have revoked none.
 func (r *Ring) Settled(ctx context.Context) bool {
-	if r.Complete() {
-		return true
+	if !r.Complete() {
+		r.Refresh(ctx)
 	}
-	err := r.refresh(ctx)
-	return err == nil || errors.Is(err, client.ErrForbidden)
+	return r.Complete() || r.oldMasters.Load()
 }
 
 // refresh asks the masters whether anything has changed. Each revision starts with empty caches, so no revoked right outlives it.
@@ -267,6 +268,9 @@ func (r *Ring) refresh(ctx context.Context) error {
 	defer r.refreshing.Release(1)
 	before := r.now.Load()
 	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
+	if errors.Is(err, client.ErrNoS3Keys) {
+		r.oldMasters.Store(true)
+	}
 	opener := r.Records()
 	if err != nil || before.all != nil && records.Same(&before.records) && before.with == opener.Secret {
 		return err

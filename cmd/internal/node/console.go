@@ -13,6 +13,7 @@ import (
 	"weed/client"
 	"weed/console"
 	"weed/filer/store"
+	"weed/internal/cluster/clusterid"
 	"weed/internal/meta/unready"
 	"weed/internal/wire"
 	"weed/master"
@@ -51,7 +52,14 @@ func (n node) announce(ctx context.Context, masters []string, s store.Store, fro
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var all sync.WaitGroup
-	whyUnready := func(ctx context.Context) string { return unready.Why(ctx, s) }
+	whyUnready := func(ctx context.Context) string {
+		// Status shows the other causes of a doubt anyway: masters without a leader, another store, and metadata that does not respond.
+		why := unready.Why(ctx, s)
+		if why == "" && n.pins.front.LacksKeys() {
+			return clusterid.ErrLacksKeys.Error()
+		}
+		return why
+	}
 	for _, front := range fronts {
 		if front.Address != "" {
 			all.Go(func() { c.AnnounceReadiness(ctx, front, n.pulse, whyUnready) })

@@ -198,8 +198,8 @@ func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags,
 	}
 	deps := filer.Deps{Store: s, Logger: logger, Registry: registry, Keys: keys.rights(), Secret: keys.secret, Console: toConsole,
 		Clock: trustedtime.NewAwaiting()}
-	if keys.ring != nil {
-		deps.Users = keys.ring
+	if users := keys.stored(); users != nil {
+		deps.Users = users
 	}
 	gatewayDeps := s3.Deps{Logger: logger, Registry: registry, Console: toConsole, MayStop: g.mayStop, BucketsCreated: g.bucketsCreated}
 	gatewayDeps.Paused = func(ctx context.Context) (string, error) { return paused.Reason(ctx, s) }

@@ -254,7 +254,7 @@ func (g *gateway) run(ctx context.Context, core backend, keys *gatewayKeys, deps
 	if err != nil {
 		return err
 	}
-	deps.Buckets, deps.Keys, deps.Ring, deps.Sites = buckets, keys, keys.ring, core.Sites()
+	deps.Buckets, deps.Keys, deps.Ring, deps.Sites = buckets, keys, keys.stored(), core.Sites()
 	server, err := s3.New(g.cfg, deps)
 	if err != nil {
 		return err

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -24,8 +23,8 @@ import (
 // cluster those that the masters keep.
 type gatewayKeys struct {
 	s3.Users
-	ring    *keyring.Ring         // nil without the secret: then the first key lies in a file
-	secret  func() *secret.Secret // as it is now; nil without one
+	ring    *keyring.Ring         // nil for a filer with neither the secret nor keys
+	secret  func() *secret.Secret // as it is now; nil without one, and the first key is then in a file
 	client  *client.Client
 	gateway *gateway
 	out     io.Writer
@@ -33,16 +32,19 @@ type gatewayKeys struct {
 }
 
 // Named implements s3.Names.
-func (k *gatewayKeys) Named(name string) *access.Identity {
-	if k.ring != nil {
-		return k.ring.Named(name)
+func (k *gatewayKeys) Named(name string) *access.Identity { return k.ring.Named(name) }
+
+// stored returns the ring if it can read and change the records of the masters. Without the secret, the ring only follows revocations.
+func (k *gatewayKeys) stored() *keyring.Ring {
+	if k.secret == nil {
+		return nil
 	}
-	return k.gateway.keys.Named(name)
+	return k.ring
 }
 
 // rights judge the clients of a filer by these keys; nil if it can't have any, so that it says what is missing.
 func (k *gatewayKeys) rights() filer.Keys {
-	if k.ring != nil || k.gateway.serves || k.gateway.keys.HasKeys() {
+	if k.ring != nil {
 		return s3.Rights{Users: k.Users}
 	}
 	return nil
@@ -53,24 +55,26 @@ const masterPatience = 2 * time.Second
 
 // openKeys makes no connection yet. shared says that other gateways may serve the same buckets.
 func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*gatewayKeys, error) {
-	k := &gatewayKeys{Users: g.keys, gateway: g, out: out, log: logger}
+	k := &gatewayKeys{gateway: g, out: out, log: logger}
 	s, err := g.secret()
 	if err != nil {
 		return nil, err
 	}
-	if s == nil {
-		return k, g.firstKey(shared, out, logger)
+	proof := g.trust
+	switch {
+	case s == nil:
+		if err := g.firstKey(shared, out, logger); err != nil || !g.keys.HasKeys() {
+			return k, err
+		}
+	case g.trust == nil: // the masters of an open store want the secret for changes of keys, too
+		proof, k.secret = trust.New(s, trust.Optional), func() *secret.Secret { return s }
+	default:
+		k.secret = g.trust.Secret
 	}
-	// The masters of an open store want the secret for changes of keys, too.
-	proof := cmp.Or(g.trust, trust.New(s, trust.Optional))
 	if k.client, err = client.New(client.Config{Masters: g.masters, DialTimeout: pause.Limit, Trust: proof, Store: g.cfg.Guard.Store().Send}); err != nil {
 		return nil, err
 	}
-	cfg := keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Own: g.keys, Logger: logger}
-	if k.secret = func() *secret.Secret { return s }; g.trust != nil {
-		cfg.Current, k.secret = g.trust.Secret, g.trust.Secret
-	}
-	k.ring = keyring.New(cfg)
+	k.ring = keyring.New(keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Current: k.secret, Own: g.keys, Logger: logger})
 	k.Users = k.ring
 	return k, nil
 }
@@ -105,14 +109,14 @@ func (k *gatewayKeys) begin(ctx context.Context) error {
 		return err
 	}
 	var former *keyring.Key
-	if found {
+	if found && k.secret != nil {
 		former = &keyring.Key{AccessKey: old.AccessKey, Secret: old.Secret}
 	}
 	first, err := k.ring.Begin(ctx, former)
 	switch {
 	case err != nil:
 		return err
-	case found:
+	case former != nil:
 		k.log.Info("the masters keep the key that was in a file", "file", path, "accessKey", old.AccessKey)
 		return os.Remove(path)
 	case first != nil:

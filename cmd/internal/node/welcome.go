@@ -97,7 +97,7 @@ func (w *welcome) await(ctx context.Context) bool {
 	}
 	for pause.For(ctx, 200*time.Millisecond) {
 		if c.GetJSON(ctx, w.volume.address, "/readyz", nil) == nil && listens(w.filer) && listens(w.s3) && w.pin.Refusal() == "" {
-			return w.pin.AwaitConfirmation(ctx)
+			return w.pin.AwaitConfirmation(ctx) == nil
 		}
 	}
 	return false

@@ -8,7 +8,6 @@ import (
 
 	"weed/client"
 	"weed/filer/internal/tree"
-	"weed/internal/cluster/clusterid"
 	"weed/internal/http/httpx"
 	"weed/internal/meta/paused"
 	"weed/internal/meta/unready"
@@ -27,8 +26,10 @@ func (a adminRoutes) serveReady(r *call) {
 	if text == "" && FindLeader(ctx, a.Client) != nil {
 		text = "no master responds, or there is no leader"
 	}
-	if text == "" && !a.cfg.Guard.Store().AwaitConfirmation(ctx) { // a leader may respond to everybody, and still refuse this server's reports
-		text = clusterid.ErrInDoubt.Error()
+	if text == "" { // a leader may respond to everybody, and still refuse this server's reports
+		if err := a.cfg.Guard.Store().AwaitConfirmation(ctx); err != nil {
+			text = err.Error()
+		}
 	}
 	if text != "" {
 		r.set("Retry-After", "2")

@@ -87,6 +87,8 @@ type Pin struct {
 	refusal atomic.Pointer[string]
 	held    atomic.Pointer[chan struct{}]
 	doubt   atomic.Pointer[chan struct{}] // Confirm closes it
+
+	lacksKeys atomic.Bool
 }
 
 // firstWordTime bounds how long clients wait at the start for the masters' verdict. Without masters, what is stored is served all the same.
@@ -126,6 +128,9 @@ func (p *Pin) Refusal() string {
 // ErrInDoubt is what a server in doubt says to changes and to checks of its readiness.
 var ErrInDoubt = errors.New("this server accepts no changes until it has reached its metadata and its masters once: see weed status")
 
+// ErrLacksKeys takes the place of ErrInDoubt when the masters have accepted the server, and only the keys are missing.
+var ErrLacksKeys = errors.New("this server accepts no changes until its masters have reported the revoked keys: its log says why that request fails")
+
 // Doubt says that the server must change nothing, and is not ready, until Confirm. Its data may belong to another store than its
 // masters, and its configuration may have revoked keys.
 func (p *Pin) Doubt() { p.doubt.CompareAndSwap(nil, new(make(chan struct{}))) }
@@ -140,10 +145,16 @@ func (p *Pin) Confirm() {
 // InDoubt reports whether the server still waits for Confirm.
 func (p *Pin) InDoubt() bool { return p != nil && p.doubt.Load() != nil }
 
-// AwaitConfirmation returns false if ctx ends while the pin is in doubt.
-func (p *Pin) AwaitConfirmation(ctx context.Context) bool {
+// NoteMissingKeys says that the doubt lasts only because the masters have not reported the keys.
+func (p *Pin) NoteMissingKeys() { p.lacksKeys.Store(true) }
+
+// LacksKeys reports whether the server still waits for Confirm after NoteMissingKeys.
+func (p *Pin) LacksKeys() bool { return p.InDoubt() && p.lacksKeys.Load() }
+
+// AwaitConfirmation returns ErrInDoubt or ErrLacksKeys if ctx ends while the pin is in doubt.
+func (p *Pin) AwaitConfirmation(ctx context.Context) error {
 	if p == nil {
-		return true
+		return nil
 	}
 	if doubt := p.doubt.Load(); doubt != nil {
 		select {
@@ -151,7 +162,13 @@ func (p *Pin) AwaitConfirmation(ctx context.Context) bool {
 		case <-ctx.Done():
 		}
 	}
-	return !p.InDoubt()
+	switch {
+	case p.LacksKeys():
+		return ErrLacksKeys
+	case p.InDoubt():
+		return ErrInDoubt
+	}
+	return nil
 }
 
 // Set pins a line.

@@ -79,8 +79,8 @@ func refusalOf(ctx *fasthttp.RequestCtx, pin *clusterid.Pin) string {
 	if pin.InDoubt() && !IsRead(ctx) && pin.Refusal() == "" {
 		within, cancel := context.WithTimeout(context.Background(), confirmationWait)
 		defer cancel()
-		if !pin.AwaitConfirmation(within) {
-			return cmp.Or(pin.Refusal(), clusterid.ErrInDoubt.Error())
+		if err := pin.AwaitConfirmation(within); err != nil {
+			return cmp.Or(pin.Refusal(), err.Error())
 		}
 	}
 	return pin.Refusal()

@@ -11,9 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
@@ -317,45 +315,6 @@ func TestMetadataIsOnlyReadUntilItsMastersRespond(t *testing.T) {
 	trial.Term()
 	old.Restart()
 	c.wantObjects(old.s3, "/photos")
-}
-
-// A restarted gateway accepts the keys of its configuration until it hears of their revocation. Changes wait for the masters meanwhile.
-func TestRevokedKeyChangesNothingWhenTheMastersReturn(t *testing.T) {
-	t.Parallel()
-	c, gateway, files := testcluster.New(t), testcluster.FreeAddr(t), freeMachines(t, 1)
-	secret := "-secretFile=" + files.secret
-	m := c.StartMaster(secret)
-	f := c.StartFiler(secret, "-s3", "-s3.port="+portIn(gateway), "-s3.config="+files.identities)
-	changes := map[string]func() testcluster.Answer{
-		"S3":    func() testcluster.Answer { return s3Do(gateway, http.MethodDelete, "/photos/a", "") },
-		"filer": func() testcluster.Answer { return testcluster.Do(http.MethodPut, f.URL("/empty"), "", s3Login) },
-	}
-	testcluster.WaitFor(t, "a bucket is created", func() error { return s3Do(gateway, http.MethodPut, "/photos", "").Want(http.StatusOK) })
-	wantAnswer(t, changes["S3"](), http.StatusNoContent, "")
-	wantAnswer(t, changes["filer"](), http.StatusCreated, "")
-	for _, args := range [][]string{{"key", "create", "test", "-accessKey=" + s3Key.AccessKey}, {"key", "delete", "-yes", s3Key.AccessKey}} {
-		if out, code := weed(t, append(args, "-master="+m.Addr, secret)...); code != 0 {
-			t.Fatalf("%v: %s", args, out)
-		}
-	}
-	m.Term()
-	f.Term()
-	f.Restart()
-	testcluster.WaitFor(t, "the key reads", func() error { return s3Do(gateway, http.MethodGet, "/photos", "").Want(http.StatusOK) })
-	var clients sync.WaitGroup
-	defer clients.Wait()
-	for port, change := range changes {
-		clients.Go(func() {
-			a := change()
-			for end := time.Now().Add(testcluster.Patience); a.Status == http.StatusServiceUnavailable && time.Now().Before(end); {
-				a = change()
-			}
-			if a.Status != http.StatusUnauthorized && a.Status != http.StatusForbidden {
-				t.Errorf("%s: the revoked key gets %v", port, a.Want(http.StatusForbidden))
-			}
-		})
-	}
-	m.Restart()
 }
 
 // A master without a lasting directory serves its store after each start, and the real master can return.
