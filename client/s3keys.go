@@ -71,7 +71,7 @@ func (c *Client) changeS3Key(ctx context.Context, path string, change wire.S3Key
 
 // lacksS3Keys says what helps if the master does not know the question.
 func lacksS3Keys(err error) error {
-	if errors.Is(err, ErrNotFound) {
+	if RefusalOf(err) == wire.RefusedNoRoute {
 		return ErrNoS3Keys
 	}
 	return err

@@ -48,8 +48,9 @@ func (c *Client) ForgetStore(ctx context.Context, id string) error {
 	return nil
 }
 
+// lacksStores takes only a master's own 404 for an old release. A proxy may send 404 while the masters are down.
 func lacksStores(err error) error {
-	if errors.Is(err, ErrNotFound) {
+	if RefusalOf(err) == wire.RefusedNoRoute {
 		return ErrNoStores
 	}
 	return err

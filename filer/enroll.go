@@ -58,7 +58,7 @@ type Enrollment struct {
 
 // Run calls serve, and meanwhile reports deps.Store to the masters of cfg. With an empty store it first waits briefly for their verdict.
 // If they refuse the store, then or later, Run ends the context of serve and returns ErrEmptyStore. A store with names
-// is read at once. It is changed, and the server is ready, only after the first verdict and when e.Keys are settled.
+// is read at once. A server with names or with e.Keys accepts changes, and is ready, only after the first verdict and when e.Keys are settled.
 // Run also ends with an error if another server has given the store to other masters.
 func (e Enrollment) Run(ctx context.Context, cfg Config, deps Deps, serve func(context.Context) error) error {
 	deps, err := deps.withDefaults()
@@ -214,7 +214,7 @@ func (r *storeReporter) look(ctx context.Context) error {
 	if err := r.defendMetadata(ctx); err != nil {
 		return err
 	}
-	if s.Empty || s.Line == 0 { // any masters may have this metadata
+	if (s.Empty || s.Line == 0) && r.Keys == nil { // any masters may have this metadata, but only they know of revoked keys
 		r.pin.Confirm()
 	}
 	// The id changes under a running server when a database loses its data.

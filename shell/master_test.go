@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"weed/client"
+	"weed/internal/wire"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -95,6 +96,9 @@ func (m *fakeMaster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if status != 0 {
+		if status == http.StatusNotFound {
+			w.Header().Set(wire.HeaderRefusal, string(wire.RefusedNoRoute))
+		}
 		w.WriteHeader(status)
 		fmt.Fprint(w, `{"error":"told to fail"}`)
 		return

@@ -115,10 +115,10 @@ func (t trace) keepTombstones(into map[string]string, n int) {
 // a mark can only take rights away.
 func (r *Ring) refuseConfigured(next, before *opened) {
 	refuse := func(name, remedy string) {
-		if k, stored := next.all.lookup(name); stored && k.Err == nil { // the record takes the place of the configuration
+		// A record that was stored again ends the revocation. But if a key's record can't be opened, the configuration may still have the
+		// secret key that has leaked.
+		if k, stored := next.all.lookup(name); stored && (k.Err == nil || name == anonymousRecord) {
 			return
-		} else if stored {
-			remedy = "configure another access key, or give this server the secret of the cluster, with which it follows the stored record"
 		}
 		c := credential{}
 		if name == anonymousRecord {
@@ -133,9 +133,11 @@ func (r *Ring) refuseConfigured(next, before *opened) {
 	for accessKey, who := range own.All() {
 		user := next.all.record(User.record(who.Name))
 		if next.all.traces.wasDeleted("", accessKey) {
-			refuse(accessKey, "configure another access key, or store this key again with s3.key.create -accessKey")
-		} else if user.isDisabled() && who.Name != access.Root || next.all.dependsOnDisabled(accessKey) {
+			refuse(accessKey, "configure another access key, or, if this server has the cluster's secret, store this key again with s3.key.create -accessKey")
+		} else if user.isDisabled() && who.Name != access.Root {
 			refuse(accessKey, "user.disable -undo "+who.Name)
+		} else if next.all.dependsOnDisabled(accessKey) {
+			refuse(accessKey, "enable the stored key, its parent and its user again")
 		}
 	}
 	if r.cfg.Own != nil && next.all.traces.wasDeleted("", anonymousRecord) && own.Of("").HasRights() {

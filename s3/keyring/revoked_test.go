@@ -287,6 +287,24 @@ func TestRevocationsNeedNoSecret(t *testing.T) {
 	}
 }
 
+func TestAnonymousGetsOnlyItsConfiguredRightsBackWithoutASecret(t *testing.T) {
+	own, err := access.ReadIdentities(strings.NewReader(`{"identities": [{"name": "anonymous", "actions": ["Read:public"]}]}`))
+	s, ctx := newSite(t, nil), t.Context()
+	gateway := site{New(Config{Records: Records{Masters: s.cfg.Masters}, Own: own}), t}
+	grant := func() error {
+		_, err := s.Records().Set(ctx, User, access.Anonymous, func(e *Entry) { e.Actions = []string{"Read", "Write"} })
+		return err
+	}
+	gateway.must(err, grant(), s.Records().Remove(ctx, User, access.Anonymous))
+	if gateway.Of("").HasRights() {
+		t.Error("anonymous has rights after its deletion")
+	}
+	gateway.must(grant())
+	if gateway.Of("") != own.Of("") {
+		t.Errorf("anonymous is %+v, want the identity of the configuration", gateway.Of(""))
+	}
+}
+
 func TestRingWithoutASecretExpectsNoKeysFromTheMasters(t *testing.T) {
 	if known, err := New(Config{}).Knows("unknown", "secret"); known || err != nil {
 		t.Errorf("known: %v, with %v, want a plain refusal", known, err)

@@ -88,6 +88,18 @@ func TestRevokedKeyChangesNothingWhenTheMastersReturn(t *testing.T) {
 	k.master.Restart()
 }
 
+func TestRevokedKeyCreatesNoBucketAtANewGateway(t *testing.T) {
+	t.Parallel()
+	k := startKeyMaster(t)
+	k.revoke()
+	k.master.Term()
+	testcluster.Start(t, "s3", "-port="+portIn(k.gateway), "-master="+k.master.Addr, "-dir="+t.TempDir(), k.secretFlag, "-config="+k.files.identities)
+	k.await(http.MethodGet, http.StatusNotFound)
+	wantAnswer(t, s3Do(k.gateway, http.MethodPut, "/photos", ""), http.StatusServiceUnavailable, "its masters")
+	k.master.Restart()
+	k.await(http.MethodPut, http.StatusForbidden)
+}
+
 func TestRevocationsReachAGatewayWithoutTheSecret(t *testing.T) {
 	t.Parallel()
 	for name, flags := range map[string][]string{"none": nil, "another": {"-secretFile=" + freeMachines(t, 1).secret, "-secretOptional"}} {
