@@ -41,7 +41,7 @@ func (h statusRoutes) overview() *wire.Overview {
 	o.Exposed, o.VolumeSizeLimitBytes = h.isExposed(), h.api.node.Cfg.VolumeSizeLimitBytes
 	vacuumBytes := h.addUsage(&o)
 	session(h).markSeats(o.Servers)
-	o.Work = h.work(outlooks.Work, o.Servers, vacuumBytes)
+	o.Work = h.work(&outlooks, o.Servers, vacuumBytes)
 	for _, s := range h.Registry.Down() {
 		o.Servers = append(o.Servers, wire.ServerOverview{Role: wire.RoleVolume, Address: s.URL, DataCenter: s.DataCenter, Rack: s.Rack,
 			Machine: s.Machine, DownSince: s.DownSinceSecond, Slow: s.Slow, Usage: wire.Usage{Volumes: uint64(s.Volumes)}})

@@ -1,13 +1,18 @@
 package httpapi
 
-import "weed/internal/wire"
+import (
+	"time"
+
+	"weed/internal/wire"
+	"weed/master/internal/redundancy"
+)
 
 // briefScrub is the length in seconds below which a scrub is not worth a line.
 const briefScrub = 60
 
 // work returns the kinds of background work that have something left to do. vacuumBytes is the size of the volumes that are due for a vacuum.
-func (h statusRoutes) work(left map[wire.WorkKind]wire.Work, servers []wire.ServerOverview, vacuumBytes uint64) (all []wire.Work) {
-	more := map[wire.WorkKind]uint64{wire.WorkVacuum: vacuumBytes}
+func (h statusRoutes) work(outlooks *redundancy.Summary, servers []wire.ServerOverview, vacuumBytes uint64) (all []wire.Work) {
+	left, more := outlooks.Work, map[wire.WorkKind]uint64{wire.WorkVacuum: vacuumBytes}
 	for i := range servers {
 		if servers[i].Draining {
 			more[wire.WorkDrain] += servers[i].Bytes
@@ -16,13 +21,19 @@ func (h statusRoutes) work(left map[wire.WorkKind]wire.Work, servers []wire.Serv
 	for _, kind := range []wire.WorkKind{wire.WorkRepair, wire.WorkDrain, wire.WorkEncoding, wire.WorkVacuum, wire.WorkBalance} {
 		w := wire.Work{Kind: kind, LeftBytes: left[kind].LeftBytes + more[kind], Stuck: left[kind].Stuck, StuckVolume: left[kind].StuckVolume,
 			Running: h.Term.Meters[kind].IsRunning(h.Term.Now())}
+		var delay time.Duration // until the last copy begins
+		if kind == wire.WorkRepair && !outlooks.DelayedSince.IsZero() {
+			// The meter bridges the gaps between steps. But the next step may be minutes away now.
+			w.Running = w.Running && left[kind].Filling != ""
+			delay = outlooks.DelayedSince.Add(h.Term.Cfg.RepairDelay).Sub(h.Term.Now())
+		}
 		if kind == wire.WorkRepair && w.Running {
 			w.DoneBytes, w.Filling = h.Term.Meters[kind].Done(), left[kind].Filling
 		}
 		// Work with a part that is stuck has no end, however fast the rest is. Neither has a repair that waits for its delay.
 		hasEnd := w.Stuck == "" && (kind != wire.WorkRepair || w.Running)
 		if rate := h.Term.Meters[kind].Rate(h.Term.Now(), w.LeftBytes); rate > 0 && hasEnd {
-			w.BytesPerSecond, w.LeftSeconds = rate, int64(w.LeftBytes/rate)+1
+			w.BytesPerSecond, w.LeftSeconds = rate, max(int64(w.LeftBytes/rate), int64(delay.Seconds()))+1
 		}
 		if w.LeftBytes > 0 || w.Stuck != "" {
 			all = append(all, w)

@@ -42,6 +42,8 @@ type Summary struct {
 	Transfers []Progress                  // by volume
 	Degraded  []blob.VolumeID             // volumes that lack shards, or records which an orphan replica has, and sets that lack columns
 	Unchecked bool                        // see plan.Outlook
+	// DelayedSince is when the last of the copies went missing that wait for the repair delay. It is zero if no copy waits.
+	DelayedSince time.Time
 
 	MissingShards int // or damaged; columns count too
 	Unreadable    int // volumes that have too few shards for some of their blobs
@@ -62,10 +64,13 @@ func (c *Controller) Summary() Summary {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	filling := map[string]bool{}
+	filling, returning := map[string]bool{}, map[string]bool{}
 	for _, u := range c.units {
 		for _, server := range u.repairTargets() {
 			filling[c.term.AddressOf(server)] = true
+		}
+		if t := &u.memory.Transfer; t.IsOpen() && t.Why == plan.ForReturn {
+			returning[c.term.AddressOf(t.To)] = true
 		}
 		for _, b := range u.outlook.Backlog {
 			sum := &sums[slices.Index(kinds[:], b.Kind)]
@@ -79,6 +84,9 @@ func (c *Controller) Summary() Summary {
 			s.Transfers = append(s.Transfers, c.progressOf(u))
 		}
 	}
+	if s.DelayedSince.IsZero() { // otherwise a healthy disk that catches up after a restart would be named for the bytes of a lost disk
+		maps.Copy(filling, returning)
+	}
 	sums[0].Filling = strings.Join(slices.Sorted(maps.Keys(filling)), " ")
 	for i, kind := range kinds {
 		s.Work[kind], s.advancing[kind] = sums[i].Work, sums[i].advances
@@ -91,9 +99,9 @@ func (c *Controller) Summary() Summary {
 	return s
 }
 
-// repairTargets returns the servers that are getting a piece which the unit lacks.
+// repairTargets returns the servers that are getting a new piece which the unit lacks.
 func (u *unit) repairTargets() (servers []state.ServerID) {
-	if t := &u.memory.Transfer; t.IsOpen() && t.Repairs() {
+	if t := &u.memory.Transfer; t.IsOpen() && t.Repairs() && t.Why != plan.ForReturn {
 		servers = append(servers, t.To)
 	}
 	for _, s := range u.running {
@@ -106,6 +114,9 @@ func (u *unit) repairTargets() (servers []state.ServerID) {
 
 func (s *Summary) count(u *unit) {
 	s.Unchecked = s.Unchecked || u.outlook.Unchecked
+	if u.outlook.DelayedSince.After(s.DelayedSince) {
+		s.DelayedSince = u.outlook.DelayedSince
+	}
 	behind := len(u.memory.Notes) > 0 && len(u.with(wire.OrphanAhead)) > 0
 	if behind {
 		s.Behind++
