@@ -92,7 +92,7 @@ func find(ctx context.Context, uids []int) (Store, error) {
 	}
 	switch len(stores) {
 	case 0:
-		return Store{}, fmt.Errorf("no store was found on this machine: %s. For a store on another machine, give -master=host:port and -secretFile", advice)
+		return Store{}, fmt.Errorf("no store was found on this machine: %s. For separate servers, or a store on another machine, give -master=host:port and -secretFile", advice)
 	case 1:
 		return stores[0], nil
 	}
