@@ -83,7 +83,7 @@ var table = []row{
 			"A server without volumes needs only a restart for that."}},
 	{kind: StrangeMetadata, weight: Error,
 		what: "The metadata of {server} belongs to the store {subject}, and is refused.",
-		then: "Correct its -master. Only if that store is lost permanently, restart it with -acceptStore={store}.",
+		then: "Correct -master there. Only if that store is lost permanently, restart with -acceptStore={store}.",
 		details: []string{"If this store is a trial, move it to other ports.",
 			"If that server has -acceptStore already, its log names the server that still uses the metadata."}},
 	{kind: StoreUnaccepted, weight: Error,
