@@ -21,11 +21,13 @@ import (
 	"weed/internal/wire"
 )
 
-// eachRelease runs a test of the present tools against the present servers, and against the servers of the last release and of 0.6.0.
+// eachRelease runs a test of the present tools against the present servers, and against the servers of the last release, of 0.7.0 and of 0.6.0.
 func eachRelease(t *testing.T, test func(t *testing.T, program string)) {
 	t.Run("present", func(t *testing.T) { test(t, build(t)) })
 	t.Run("released", func(t *testing.T) { test(t, releases.Program(t, releases.Last)) })
-	t.Run("0.6.0", func(t *testing.T) { test(t, releases.Program(t, "0.6.0")) })
+	for _, release := range []string{"0.7.0", "0.6.0"} {
+		t.Run(release, func(t *testing.T) { test(t, releases.Program(t, release)) })
+	}
 }
 
 // startWithBucket starts a store in a new directory, and creates the bucket photos.

@@ -13,7 +13,7 @@ import (
 
 // release is the version number of this source. It is a constant, because a clone may have no tags. The packages and the image take
 // their version from here.
-const release = "0.8.0"
+const release = "0.9.0"
 
 // The linker may set these: -ldflags "-X weed/cmd.version=1.2.3 -X weed/cmd.commit=6125716f9716".
 var version, commit string

@@ -15,6 +15,13 @@ import (
 // release030 is the last release that knows only the first format of the metadata.
 const release030 = "0.3.0"
 
+func TestUpgradeFromRelease070(t *testing.T) { upgradeWithStripes(t, "0.7.0") }
+
+func TestRelease070OpensANewStore(t *testing.T) { opensANewStore(t, "0.7.0") }
+
+// Masters of 0.7.0 exchange these files over routes that later releases keep only for them.
+func TestMastersShareTheirFilesWithRelease070(t *testing.T) { shareMasterFiles(t, "0.7.0") }
+
 func TestUpgradeFromRelease060(t *testing.T) { upgradeFrom(t, "0.6.0", 2) }
 
 func TestRelease060RefusesANewStore(t *testing.T) { refusesANewStore(t, "0.6.0") }

@@ -207,10 +207,12 @@ func (r *rollingUpgrade) mix(after func()) {
 }
 
 // TestUpgradeFromLastRelease upgrades three machines under load, and takes one back. Each release reads the stripes that the other has written.
-func TestUpgradeFromLastRelease(t *testing.T) {
+func TestUpgradeFromLastRelease(t *testing.T) { upgradeWithStripes(t, releases.Last) }
+
+func upgradeWithStripes(t *testing.T, release string) {
 	t.Parallel()
 	const format = 4
-	r := startRolling(t, released(t, releases.Last))
+	r := startRolling(t, released(t, release))
 	c, first, last := r.c, r.c.all[0], r.c.all[2]
 	c.awaitShell(first, "fs.configure -prefix=/buckets"+objectBucket+"/ -collection=large; erasure.set -collection=large auto", "")
 	through := func(m *machine) *stripedStore { return &stripedStore{diskMachines: diskMachines{c}, m: m} }
@@ -244,9 +246,11 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 }
 
 // TestLastReleaseOpensANewStore goes back from a store that this tree has created.
-func TestLastReleaseOpensANewStore(t *testing.T) {
+func TestLastReleaseOpensANewStore(t *testing.T) { opensANewStore(t, releases.Last) }
+
+func opensANewStore(t *testing.T, release string) {
 	t.Parallel()
-	old, c := released(t, releases.Last), freeMachines(t, 1)
+	old, c := released(t, release), freeMachines(t, 1)
 	m, flags := c.all[0], []string{"-secretFile=" + c.secret, "-s3.config=" + c.identities}
 	c.alone(m, flags...)
 	publish(t, m.s3)
@@ -290,9 +294,11 @@ func (c *machines) restoreAlone(backup string) (*machines, *machine) {
 }
 
 // TestMastersShareTheirFilesWithLastRelease gives a leader of each release an empty master of the other release.
-func TestMastersShareTheirFilesWithLastRelease(t *testing.T) {
+func TestMastersShareTheirFilesWithLastRelease(t *testing.T) { shareMasterFiles(t, releases.Last) }
+
+func shareMasterFiles(t *testing.T, release string) {
 	t.Parallel()
-	r := startRolling(t, released(t, releases.Last))
+	r := startRolling(t, released(t, release))
 	joinEmpty := func(m *machine, program []string) {
 		m.Term()
 		if err := os.Rename(filepath.Join(m.dir, "master"), filepath.Join(t.TempDir(), "lost")); err != nil {
