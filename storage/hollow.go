@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io"
 	"os"
 	"runtime"
 	"slices"
@@ -43,7 +44,8 @@ func (l *Log) Hollow(of *Snapshot, below int64) error {
 	return err
 }
 
-// Punch frees a range of the snapshot's file, after Log.Hollow.
+// Punch frees a range of the snapshot's file, after Log.Hollow. The ends of the range must not be inside pages that a socket
+// refers to: see vfs.Pinned.
 func (s *Snapshot) Punch(offset, length int64) error {
 	if f, ok := s.Dat.(vfs.Puncher); ok {
 		return f.Punch(offset, length)
@@ -73,6 +75,7 @@ type readers struct {
 
 // reader reads the data at an offset for as long as its Blob or its descriptor is reachable.
 type reader struct {
+	revision   uint16 // of the log that the offset belongs to
 	dataOffset int64
 	blob       weak.Pointer[Blob]
 	file       weak.Pointer[os.File]
@@ -88,4 +91,16 @@ func (rs *readers) add(r reader) {
 		rs.all = append(make([]reader, 0, 2*len(left)+16), left...)
 	}
 	rs.all = append(rs.all, r)
+}
+
+// interrupt ends the downloads of the records from an offset on, before a truncation lets other records take their place.
+// A download may already have passed its Recheck. So its descriptor is moved beyond the end of the file, where it reads nothing more.
+func (rs *readers) interrupt(revision uint16, from int64) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	for _, r := range rs.all {
+		if f := r.file.Value(); f != nil && r.revision == revision && r.dataOffset >= from {
+			_, _ = f.Seek(MaxVolumeSizeBytes, io.SeekStart) // it fails if the download has ended
+		}
+	}
 }

@@ -74,7 +74,7 @@ func (b *Blob) File(offset int64) (f *os.File, ok bool, err error) {
 	if _, err = f.Seek(b.DataOffset+offset, 0); err != nil {
 		return nil, true, errors.Join(err, f.Close())
 	}
-	b.v.readers.add(reader{dataOffset: b.DataOffset, file: weak.Make(f)})
+	b.v.readers.add(reader{revision: b.content.origin.Revision, dataOffset: b.DataOffset, file: weak.Make(f)})
 	runtime.KeepAlive(b) // until the descriptor stands in for it
 	return f, true, nil
 }
@@ -95,7 +95,7 @@ func (v *Volume) Open(key blob.Key, cookie blob.Cookie) (*Blob, error) {
 		return nil, err
 	}
 	vfs.Load(c.dat, offset+loadFirstBytes, min(length, loadMostBytes)-loadFirstBytes)
-	v.readers.add(reader{dataOffset: b.DataOffset, blob: weak.Make(b)})
+	v.readers.add(reader{revision: b.content.origin.Revision, dataOffset: b.DataOffset, blob: weak.Make(b)})
 	if now, _, ok := b.content.find(key); !ok || uint32(now/record.Alignment) != place { // deleted or replaced before the reader was known
 		return v.Open(key, cookie)
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weed/internal/disk/vfs"
 	"weed/storage/idxfile"
 	"weed/storage/index"
 	"weed/storage/record"
@@ -64,6 +65,11 @@ func (l *Log) rewind(to int64) error {
 	v.content.Store(newContent(v.dat(), loader, v.Origin()))
 	v.setLength(left.DatBytes)
 	v.readOnly.noteShrunk()
+	// Published records may have been served, also by an earlier process.
+	v.readers.interrupt(v.Origin().Revision, to)
+	if err := vfs.DetachPinned(v.dat(), to); err != nil { // the index is already shorter, so the truncation has to follow
+		v.cfg.Logger.Warn("the truncation of a log may change downloads in progress", "volume", v.id, "error", err)
+	}
 	return nil
 }
 

@@ -182,18 +182,22 @@ func restore(from, to string, length int64) error {
 	if fileBytes(to) <= length && tailBytes == 0 {
 		return nil
 	}
-	file, err := os.OpenFile(to, os.O_WRONLY, 0)
+	file, err := vfs.OS.OpenFile(to, os.O_RDWR, 0)
 	if err != nil {
 		return err
 	}
-	if tailBytes > 0 {
+	// Sockets of the stopped server may still refer to the records that are removed, so the tail must not overwrite them in place.
+	if err = vfs.DetachPinned(file, length-tailBytes); err == nil {
+		err = file.Truncate(length - tailBytes)
+	}
+	if err == nil && tailBytes > 0 {
 		var tail *os.File
 		if tail, err = os.Open(from + tailSuffix); err == nil {
 			_, err = io.Copy(io.NewOffsetWriter(file, length-tailBytes), tail)
 			err = errors.Join(err, tail.Close())
 		}
 	}
-	return errors.Join(err, file.Truncate(length), file.Sync(), file.Close())
+	return errors.Join(err, file.Sync(), file.Close())
 }
 
 // Finish reports which of SeaweedFS's files are not needed any more, and with Config.Yes removes them and the way back.

@@ -106,6 +106,10 @@ type compaction struct {
 	// A compaction that follows another one never judges, because all copies must get the same bytes.
 	present time.Time
 	done    Compacted
+
+	// What the holes must leave alone; set by checkHoles.
+	beingRead map[int64]bool
+	pinned    vfs.Pinned
 }
 
 func (x *compaction) run(work func() error) error {

@@ -21,15 +21,33 @@ func (x *compaction) checkHoles() error {
 	if int64(x.v.Status().DeletedBytes) < lacking {
 		return x.noRoom
 	}
+	// Deleted blobs get no new readers. So whatever a socket holds of them later is either being read now, or is pinned after this.
+	x.beingRead = x.v.BeingRead()
+	if err := x.checkHolesFree(lacking); err != nil {
+		return err
+	}
+	// The search for pinned pages evicts the log from the page cache, so it runs only if holes can help.
+	err := x.exclusive((*storage.Log).Sync)
+	if err == nil {
+		x.pinned, err = vfs.FindPinned(x.from.Dat)
+	}
+	if err == nil && x.pinned.Any() {
+		err = x.checkHolesFree(lacking)
+	}
+	if err == nil && !x.present.IsZero() {
+		err = x.copyLive() // it writes nothing yet, and finds the blobs that would stop the copy
+	}
+	return err
+}
+
+// checkHolesFree returns x.noRoom if the holes would free less than the lacking bytes.
+func (x *compaction) checkHolesFree(lacking int64) error {
 	err := x.eachHole(func(_, length int64) error {
 		lacking -= length
 		return nil
 	})
 	if err == nil && lacking > 0 {
 		return x.noRoom
-	}
-	if err == nil && !x.present.IsZero() {
-		err = x.copyLive() // it writes nothing yet, and finds the blobs that would stop the copy
 	}
 	return err
 }
@@ -50,13 +68,13 @@ func (x *compaction) punchHoles() error {
 }
 
 // eachHole calls do with the whole blocks in the data of each blob that is deleted or replaced at the floor, and that nobody reads any
-// more. Headers and tombstones stay, so the log can still be walked.
+// more. Headers and tombstones stay, so the log can still be walked. So do the blocks whose removal would change bytes in a socket.
 func (x *compaction) eachHole(do func(offset, length int64) error) error {
 	live, err := x.liveAtFloor()
 	if err != nil {
 		return err
 	}
-	beingRead, rows := x.v.BeingRead(), x.from.Read(0)
+	rows := x.from.Read(0)
 	for rows.Next() && rows.Row.At() < x.read {
 		e := rows.Row.Entry
 		atFloor, _ := live.Get(e.Key)
@@ -69,11 +87,12 @@ func (x *compaction) eachHole(do func(offset, length int64) error) error {
 			continue // damage in a deleted blob does not stop a compaction
 		}
 		l, err := record.ReadLayout(x.from.Dat, x.from.Super.Version, e.At(), h)
-		if err != nil || beingRead[l.DataOffset] {
+		if err != nil || x.beingRead[l.DataOffset] {
 			continue
 		}
 		from := (l.DataOffset + vfs.HoleBytes - 1) / vfs.HoleBytes * vfs.HoleBytes
-		if to := (l.DataOffset + l.DataLength) / vfs.HoleBytes * vfs.HoleBytes; to > from {
+		to := (l.DataOffset + l.DataLength) / vfs.HoleBytes * vfs.HoleBytes
+		if from, to = x.pinned.Shrink(from, to); to > from {
 			if err := do(from, to-from); err != nil {
 				return err
 			}

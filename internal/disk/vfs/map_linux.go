@@ -56,10 +56,16 @@ func (f *osFile) MapCached(offset int64, length int, read func([]byte)) (ok bool
 	return err == nil && offset+int64(length) <= size
 }
 
-// isCached reports whether all pages of a mapping are in memory (mincore).
+// isCached reports whether all pages of a mapping are in memory.
 func isCached(mapped []byte) bool {
+	pages, ok := pageStates(mapped)
+	return ok && !slices.ContainsFunc(pages, func(state byte) bool { return state&1 == 0 })
+}
+
+// pageStates returns a byte for each page of a mapping, whose lowest bit is set if the page is in memory (mincore).
+func pageStates(mapped []byte) (_ []byte, ok bool) {
 	page := os.Getpagesize()
 	pages := make([]byte, (len(mapped)+page-1)/page)
 	_, _, errno := unix.Syscall(unix.SYS_MINCORE, uintptr(unsafe.Pointer(&mapped[0])), uintptr(len(mapped)), uintptr(unsafe.Pointer(&pages[0])))
-	return errno == 0 && !slices.ContainsFunc(pages, func(state byte) bool { return state&1 == 0 })
+	return pages, errno == 0
 }
