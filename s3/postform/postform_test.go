@@ -150,6 +150,9 @@ func TestBroken(t *testing.T) {
 	}{
 		{kind, key + file + "\r\n--x--\r\n", nil},
 		{kind, key + file, s3err.IncompleteBody},
+		{kind, key + strings.Replace(file, "=f\r", `="27" screen.jpg"`+"\r", 1) + "\r\n--x--\r\n", s3err.InvalidArgument},
+		{kind, key + strings.Replace(file, "=f\r", "=my picture.jpg\r", 1) + "\r\n--x--\r\n", s3err.InvalidArgument},
+		{kind, key + strings.Replace(file, "=file", "=file[]", 1) + "\r\n--x--\r\n", s3err.InvalidArgument},
 		{kind, key + file + "\r\n--", s3err.IncompleteBody},
 		{kind, key, s3err.IncompleteBody},
 		{kind, key + "--x--\r\n", s3err.InvalidArgument},

@@ -51,7 +51,7 @@ func (f *formReader) nextFile() (*content, error) {
 			return nil, err
 		}
 		c, err := partContent(p, f)
-		if err != nil || c.name != "" || p.FileName() != "" { // an unusable file name is an error; the part is not skipped as a field
+		if err != nil || upload.IsFile(p) { // an unusable file name is an error; the part is not skipped as a field
 			return c, err
 		}
 		if _, err := io.Copy(io.Discard, p); err != nil {
@@ -161,7 +161,7 @@ func openForm(body io.Reader, kind string) (*content, error) {
 			return nil, errS3Form
 		}
 		c, err := partContent(p, forms)
-		if err != nil || c.name != "" {
+		if err != nil || upload.IsFile(p) {
 			return c, err
 		}
 		head, err := io.ReadAll(io.LimitReader(p, maxFieldBytes+1))

@@ -17,13 +17,18 @@ func parseAny(boundary, body []byte) (Part, error) {
 	stream := io.MultiReader(bytes.NewReader(body), endOfBody{})
 	forms := multipart.NewReader(stream, string(boundary))
 	var chosen Part
-	named, more := false, false
+	var search fileSearch
+	more := false
 	space := make([]byte, 0, len(body)) // enough for all parts: decoding never makes data longer
-	for parts := 0; ; parts++ {
+	for {
+		parts, named := search.parts, search.found
 		p, err := forms.NextRawPart()
 		if err == io.EOF || err != nil && endsInFinalBoundary(err, boundary, body) {
 			if parts == 0 {
 				return Part{}, ErrNoPart
+			}
+			if err := search.check(); err != nil {
+				return Part{}, err
 			}
 			chosen.More = more
 			return chosen, nil
@@ -38,6 +43,7 @@ func parseAny(boundary, body []byte) (Part, error) {
 		if h.nested() {
 			return Part{}, errNested
 		}
+		search.add(&h)
 		if parts > 0 && (named || len(h.fileName) == 0) {
 			more = more || len(h.fileName) > 0
 			// NextRawPart would skip it too, but hide that its end is missing.
@@ -51,18 +57,19 @@ func parseAny(boundary, body []byte) (Part, error) {
 			return Part{}, kindOf(err)
 		}
 		space = data[len(data):]
-		chosen, named = h.part(data), len(h.fileName) > 0
+		chosen = h.part(data)
 	}
 }
 
 func headerOf(p *multipart.Part) partHeader {
 	get := func(name string) []byte { return []byte(strings.Trim(p.Header.Get(name), " \t")) }
-	return partHeader{
+	h := partHeader{
 		mime:     get("Content-Type"),
 		encoding: get("Content-Encoding"),
 		md5:      get("Content-MD5"),
-		fileName: fileNameParam(get("Content-Disposition")),
 	}
+	h.fileName, h.unclear = parseDisposition(get("Content-Disposition"))
+	return h
 }
 
 // errNested is for several files in one field, as `curl -F a=@1,2` sends them (RFC 2388). Their envelope would be stored.

@@ -161,7 +161,7 @@ func (f *File) Finish() error {
 		if err != nil {
 			return err
 		}
-		if len(headerOf(p).fileName) > 0 {
+		if IsFile(p) {
 			return ErrManyFiles
 		}
 		if _, err := io.Copy(io.Discard, p); err != nil {

@@ -10,6 +10,11 @@ import (
 	"testing"
 )
 
+func fileNameParam(disposition []byte) []byte {
+	name, _ := parseDisposition(disposition)
+	return name
+}
+
 // reference reads a form with mime/multipart and nothing else; parts is the number of parts up to the end.
 func reference(boundary string, body []byte) (header, data string, parts int, err error) {
 	r := multipart.NewReader(bytes.NewReader(body), boundary)
@@ -77,7 +82,7 @@ func FuzzParse(f *testing.F) {
 			}
 		case referenceErr == nil:
 			// What mime/multipart takes for an end, a body cut short in a header, is refused here.
-			if !errors.Is(err, ErrTruncated) && parts <= maxParts && (parts > 0 || !errors.Is(err, ErrNoPart)) {
+			if !errors.Is(err, ErrTruncated) && !errors.Is(err, errUnclearFile) && parts <= maxParts && (parts > 0 || !errors.Is(err, ErrNoPart)) {
 				t.Fatalf("got %v, mime/multipart reads %d parts", err, parts)
 			}
 		}
@@ -97,6 +102,7 @@ func FuzzFileName(f *testing.F) {
 	for _, v := range []string{
 		`form-data; name="file"; filename="a.txt"`, `form-data; filename="a"; name="b"`, `form-data; filename="a\"b"`,
 		`form-data; filename="a"; filename="a"`, `form-data; name=""; filename=""`, `form-data`, `form-data; `,
+		`form-data; name=file[]; filename="27" screen.jpg"`, `form-data; filename*=x'y'%zz`,
 	} {
 		f.Add([]byte(v))
 	}
@@ -104,8 +110,9 @@ func FuzzFileName(f *testing.F) {
 		if !isFieldValue(v) {
 			t.Skip("not a header value")
 		}
-		if got, ok := plainFileName(v); ok && string(got) != string(fileNameParam(v)) {
-			t.Fatalf("%q: got %q, mime says %q", v, got, fileNameParam(v))
+		want, unclear := parseDisposition(v)
+		if got, ok := plainFileName(v); ok && (unclear || string(got) != string(want)) {
+			t.Fatalf("%q: got %q, mime says %q", v, got, want)
 		}
 	})
 }

@@ -1,9 +1,6 @@
 package upload
 
-import (
-	"bytes"
-	"mime"
-)
+import "bytes"
 
 const (
 	maxBoundary = 70       // RFC 2046 section 5.1.1; longer ones go to the fallback
@@ -18,6 +15,7 @@ type partHeader struct {
 	encoding    []byte // Content-Encoding
 	md5         []byte // Content-MD5
 	fileName    []byte // the file name parameter as sent, empty if none
+	unclear     bool   // see parseDisposition
 }
 
 func (h *partHeader) part(data []byte) Part {
@@ -61,7 +59,7 @@ func parseCommon(boundary, body []byte) (p Part, ok bool) {
 	var chosenData []byte
 	more := false
 	rest := body[len(first):]
-	for parts := 0; parts < maxParts; parts++ {
+	for search := (fileSearch{}); search.parts < maxParts; {
 		// rest begins right behind a delimiter.
 		if !hasCRLF(rest) {
 			return Part{}, false
@@ -75,17 +73,18 @@ func parseCommon(boundary, body []byte) (p Part, ok bool) {
 		if end < 0 {
 			return Part{}, false
 		}
-		if parts == 0 || len(chosen.fileName) == 0 && len(header.fileName) > 0 {
+		if search.parts == 0 || len(chosen.fileName) == 0 && len(header.fileName) > 0 {
 			chosen, chosenData = header, data[:end]
 		} else if len(header.fileName) > 0 {
 			more = true
 		}
+		search.add(&header)
 		rest = data[end+len(delimiter):]
 		if isDashes(rest) {
 			rest = rest[2:]
 			p = chosen.part(chosenData)
 			p.More = more
-			return p, len(rest) == 0 || hasCRLF(rest)
+			return p, (len(rest) == 0 || hasCRLF(rest)) && search.check() == nil
 		}
 	}
 	return Part{}, false
@@ -127,7 +126,7 @@ func readHeader(b []byte) (h partHeader, data []byte, ok bool) {
 		b = b[i+1:]
 		used += i
 		if len(line) == 0 {
-			h.fileName = h.fileNameParam()
+			h.findFileName()
 			return h, b, true
 		}
 		colon := bytes.IndexByte(line, ':')
@@ -168,14 +167,14 @@ func (h *partHeader) set(name, value []byte) bool {
 	return true
 }
 
-func (h *partHeader) fileNameParam() []byte {
-	if name, ok := plainFileName(h.disposition); ok {
-		return name
+func (h *partHeader) findFileName() {
+	var ok bool
+	if h.fileName, ok = plainFileName(h.disposition); !ok {
+		h.fileName, h.unclear = parseDisposition(h.disposition)
 	}
-	return fileNameParam(h.disposition)
 }
 
-// plainFileName reads `form-data; name="…"; filename="…"` with values that need no unescaping.
+// plainFileName reads `form-data; name="…"; filename="…"` with values that are not empty and need no unescaping.
 func plainFileName(v []byte) (fileName []byte, ok bool) {
 	const disposition = "form-data"
 	if !bytes.HasPrefix(v, []byte(disposition)) {
@@ -195,7 +194,7 @@ func plainFileName(v []byte) (fileName []byte, ok bool) {
 			return nil, false
 		}
 		end := bytes.IndexByte(v, '"')
-		if end < 0 || *seen || bytes.IndexByte(v[:end], '\\') >= 0 {
+		if end <= 0 || *seen || bytes.IndexByte(v[:end], '\\') >= 0 {
 			return nil, false
 		}
 		*seen = true
@@ -205,14 +204,4 @@ func plainFileName(v []byte) (fileName []byte, ok bool) {
 		v = v[end+1:]
 	}
 	return fileName, true
-}
-
-// fileNameParam returns the file name of a Content-Disposition value, RFC 6266: filename* before filename.
-// A value that does not parse names nothing.
-func fileNameParam(disposition []byte) []byte {
-	_, params, err := mime.ParseMediaType(string(disposition))
-	if err != nil || params["filename"] == "" {
-		return nil
-	}
-	return []byte(params["filename"])
 }

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +18,8 @@ type FormReader struct {
 	parts *multipart.Reader
 	body  io.Reader
 	left  int // bytes that may be read before the next part's content, -1 for any number
-	count int // parts so far
+
+	search fileSearch
 }
 
 // NewFormReader returns a reader of the form that body holds. It fails with ErrMalformed if the type has no boundary.
@@ -53,18 +55,22 @@ func (f *FormReader) Next() (*multipart.Part, error) {
 	f.left = -1
 	switch {
 	case err == io.EOF:
-		return nil, err
+		return nil, cmp.Or(f.search.check(), err)
 	case err != nil:
 		return nil, FormError(err)
-	case f.count == maxParts:
+	case f.search.parts == maxParts:
 		return nil, fmt.Errorf("%w: more than %d parts", ErrMalformed, maxParts)
 	}
-	if h := headerOf(p); h.nested() {
+	h := headerOf(p)
+	if h.nested() {
 		return nil, errNested
 	}
-	f.count++
+	f.search.add(&h)
 	return p, nil
 }
+
+// IsFile reports whether a part was sent with a file name, even if that name is unusable.
+func IsFile(p *multipart.Part) bool { return len(headerOf(p).fileName) > 0 }
 
 // FormError returns the kind of an error that a part's content was read with.
 func FormError(err error) error {

@@ -59,7 +59,7 @@ type Part struct {
 }
 
 // Parse finds the blob in a request body. With Content-Type multipart/form-data that is the first part with
-// a file name, or else the first part; with every other type, application/x-www-form-urlencoded and the other
+// a file name, or else the first part, unless a later part may be meant as a file; with every other type, application/x-www-form-urlencoded and the other
 // multipart types included, it is the body as it stands, named by Content-Disposition.
 //
 // For a raw body the request's own Content-Encoding and Content-MD5 are the caller's to honour. Errors are of
@@ -72,7 +72,8 @@ func Parse(contentType, contentDisposition, body []byte) (Part, error) {
 	if !isForm {
 		p := Part{Mime: informativeType(contentType), Data: body}
 		if len(contentDisposition) > 0 {
-			p.Name, p.Cut = nameOf(fileNameParam(contentDisposition))
+			fileName, _ := parseDisposition(contentDisposition)
+			p.Name, p.Cut = nameOf(fileName)
 		}
 		return p, nil
 	}

@@ -58,7 +58,7 @@ func TestParseForm(t *testing.T) {
 		{"only a path", form("--xYzZY", named(`"../.."`), "", "d", "--xYzZY--"), "", "", "d", true},
 		{"UTF-8 name", form("--xYzZY", named(`"größe.txt"`), "", "d", "--xYzZY--"), "größe.txt", "", "d", true},
 		{"extended name wins", form("--xYzZY", named(`"x"; filename*=UTF-8''gr%C3%B6%C3%9Fe%2e%00txt`), "", "d", "--xYzZY--"), "größe.txt", "", "d", true},
-		{"unreadable disposition names nothing", form("--xYzZY", named(`a b c`), "", "d", "--xYzZY--"), "", "", "d", true},
+		{"a name without quotes", form("--xYzZY", named(`a b c`), "", "d", "--xYzZY--"), "a b c", "", "d", true},
 	} {
 		body := []byte(c.body)
 		p, err := Parse([]byte(formHeader), nil, body)
@@ -181,7 +181,7 @@ func TestParseRaw(t *testing.T) {
 		{"", `inline; filename=a.png`, "a.png", ""},
 		{"", `attachment; filename="fallback"; filename*=UTF-8''%e2%82%ac%20rates`, "€ rates", ""},
 		{"", `attachment; filename="/etc/passwd"`, "passwd", ""},
-		{"", `attachment; filename=a b`, "", ""},
+		{"", `attachment; filename=a b`, "a b", ""},
 		{"", `attachment`, "", ""},
 	} {
 		body := []byte("a=1&b=2")
