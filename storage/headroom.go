@@ -37,11 +37,15 @@ func (v *Volume) CheckPutOf(key blob.Key, begun bool) error {
 	if err == nil || !v.hasHeadroom() {
 		return err
 	}
-	if _, replaces := v.SizeOf(key); replaces || begun {
+	if _, replaces := v.SizeOf(key); replaces || begun || v.takesAnyKey() {
 		return nil
 	}
 	return err
 }
+
+// takesAnyKey reports whether new keys may use the headroom, too. That holds for an erasure-coded volume, in which file IDs that were
+// assigned before the encoding stay valid.
+func (v *Volume) takesAnyKey() bool { return v.readOnly.shardedBytes.Load() > 0 }
 
 // hasHeadroom reports whether nothing but its size limit can make the volume refuse a put. A column ends at that limit.
 func (v *Volume) hasHeadroom() bool {
@@ -57,7 +61,7 @@ func (l *Log) admitSize(c *Change, end int64) error {
 	}
 	replaced := l.replacedBytes(c)
 	switch {
-	case c.Delete, v.ColumnState() != nil, replaced == 0 && !c.Begun:
+	case c.Delete, v.ColumnState() != nil, replaced == 0 && !c.Begun && !v.takesAnyKey():
 		return fmt.Errorf("volume %d: %w", v.id, ErrFull)
 	case !fits, !v.mayGrow(c.rec.Length-replaced, end):
 		return fmt.Errorf("volume %d: %w", v.id, ErrNoHeadroom)

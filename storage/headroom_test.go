@@ -108,17 +108,31 @@ func TestFullVolumeGetsNoGraceFromANewLog(t *testing.T) {
 	}
 }
 
-func TestCodedVolumeIsFullByItsWholeLog(t *testing.T) {
-	s, v := createTestVolume(t, vfs.NewMem(), Config{})
+func TestFullCodedVolumeTakesNewKeysWithinItsHeadroom(t *testing.T) {
+	const diskBytes, blobBytes = 16 << 20, 64 << 10
+	disk, clock := vfs.NewMem(), newFakeClock()
+	disk.SetCapacity(diskBytes)
+	s, err := OpenStore(disk, []Directory{{Path: testDir}}, Config{ReserveForCompaction: true, Now: clock.Now})
+	must(t, err)
 	defer closeStore(t, s)
-	mustPut(t, v, 1, payload(1, 4000))
+	v, err := s.Create(7, "", blob.Placement{}, blob.TTL{})
+	must(t, err)
+	s.CheckSpace()
+	must(t, s.SetSizeLimit(blobBytes))
+	mustPut(t, v, 1, payload(1, blobBytes))
 	v.readOnly.shardedBytes.Store(v.SizeBytes())
-	must(t, s.SetSizeLimit(8000))
-	mustPut(t, v, 2, nil) // it was encoded before it filled, and the masters may have given out this key
-	must(t, s.SetSizeLimit(4000))
-	if err := v.Put(&Needle{Key: 3, Cookie: testCookie}); !errors.Is(err, ErrFull) {
-		t.Errorf("a new key: %v", err)
+	clock.advance(2 * fullGrace)
+
+	mustDelete(t, v, 1)
+	key := blob.Key(1) // the deleted key, and then new keys, also after the part outside the shards has reached the size limit
+	for ; err == nil; key++ {
+		must(t, v.CheckPutOf(key, false))
+		err = v.Put(&Needle{Key: key, Cookie: testCookie, Data: payload(2, blobBytes)})
+		clock.advance(2 * fullGrace)
 	}
-	mustPut(t, v, 1, payload(2, 10))
+	if stored := key - 2; !errors.Is(err, ErrNoHeadroom) || stored != diskBytes/10/blobBytes {
+		t.Fatalf("after %d blobs: %v", stored, err)
+	}
 	mustDelete(t, v, 2)
+	must(t, v.Compactable())
 }
