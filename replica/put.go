@@ -40,16 +40,26 @@ type PutOptions struct {
 
 // PutWith is Put with options.
 func (v *Volume) PutWith(n *storage.Needle, opts PutOptions) error {
+	_, err := v.Replace(n, opts)
+	return err
+}
+
+// Replace is PutWith that also returns the chunk manifest that the needle has replaced, or nil. Such a put is synced on all copies,
+// whatever their policy. So the caller may delete the chunks, because no crash brings the manifest back.
+func (v *Volume) Replace(n *storage.Needle, opts PutOptions) (manifest *storage.Blob, _ error) {
 	if err := v.CheckPutOf(n.Key, opts.Begun); err != nil {
-		return err
+		return nil, err
 	}
 	op := operations.Get().(*operation)
 	defer op.release()
 	if err := v.PreparePut(&op.Change, n); err != nil {
-		return err
+		return nil, err
 	}
 	op.durable, op.Begun = opts.Durable, opts.Begun
-	return v.do(op)
+	if err := v.do(op); err != nil {
+		return nil, err
+	}
+	return op.ReplacedManifest, nil
 }
 
 // Delete appends a tombstone and waits as Put does. It returns the length in bytes of the blob's content, uncompressed.
@@ -182,6 +192,7 @@ func (v *Volume) launch(batch []*operation) (puts bool) {
 		switch {
 		case op.Err == nil:
 			f.ops = append(f.ops, op)
+			op.durable = op.durable || op.ReplacedManifest != nil
 			f.end, f.durable = op.End(), f.durable || op.durable
 			f.bytes += op.Length()
 			op.short = false

@@ -6,7 +6,7 @@ import (
 
 // admit says whether a change may be appended at offset end of the file. For a delete it lays out the tombstone.
 func (l *Log) admit(c *Change, end int64, noPuts error) error {
-	c.Mate = false
+	c.Mate, c.ReplacedManifest = false, nil
 	againstDisk := (*Log).admitAgainstDisk
 	if l.v.ColumnState() != nil {
 		if err := l.admitToColumn(c); err != nil {
@@ -31,6 +31,8 @@ func (l *Log) admit(c *Change, end int64, noPuts error) error {
 		case c.Delete:
 			c.Size = before.contentSize()
 			c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, before.Needle.Checksum)
+		default:
+			c.ReplacedManifest = l.v.manifestOf(before)
 		}
 	} else if err := againstDisk(l, c); err != nil {
 		return err
@@ -55,16 +57,15 @@ func (l *Log) admitAgainstDisk(c *Change) error {
 		c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, 0)
 		return nil
 	}
+	if !c.Delete {
+		return l.v.admitReplacement(c, offset, Size(loc.Size))
+	}
 	h, err := readHeaderOf(l.v.dat(), offset, c.Needle.Key, Size(loc.Size))
 	switch {
 	case err != nil:
 		return err
-	case h.Cookie != c.Needle.Cookie && c.Delete:
-		return ErrNotFound
 	case h.Cookie != c.Needle.Cookie:
-		return ErrCookie
-	case !c.Delete:
-		return nil
+		return ErrNotFound
 	case l.v.ColumnState() != nil:
 		// A fragment neither expires nor is compressed, so the end of its record is not worth a second seek.
 		c.rec.EncodeDelete(l.v.superblock.Version, c.Needle, record.UnknownChecksum)

@@ -17,6 +17,8 @@ type Change struct {
 	Err    error // why Log.Append has refused it
 	// Mate says that Err follows from another change of the same batch. If that one is taken back, it is no reason any more.
 	Mate bool
+	// ReplacedManifest is the chunk manifest that a put replaces, or nil. Log.Append sets it. Its data can be read once the put is committed.
+	ReplacedManifest *Blob
 
 	forColumn, isRepair bool // see ForColumn
 	refusal             error

@@ -39,6 +39,8 @@ type writer struct {
 	durable bool    // it is synced, whatever the policy
 	begun   bool    // see hasBegun
 	wanted  *wanted // nil without conditions
+	// keepsChunks says that the chunks of a replaced manifest are not deleted (cm=false).
+	keepsChunks bool
 
 	body *httpx.Body // nil for a put from this process
 	gzip []byte      // the content's compressed form
@@ -52,6 +54,7 @@ var writers = sync.Pool{New: func() any { return new(writer) }}
 // release gives back what w holds.
 func (s *Handler) release(w *writer) {
 	w.needle, w.hashed, w.durable, w.begun, w.wanted, w.body = storage.Needle{}, false, false, false, nil, nil
+	w.keepsChunks = false
 	if w.upright != nil {
 		w.upright()
 		w.upright = nil
@@ -132,9 +135,17 @@ func (s *Handler) keep(v *replica.Volume, p *blob.Path, w *writer) (size int64, 
 	if size >= minUncountedBytes {
 		defer s.uncountIfStuck(v, w)()
 	}
-	err = s.write(w.wanted, v, p, func() error {
-		return v.PutWith(&w.needle, replica.PutOptions{Durable: w.durable, Begun: w.begun})
+	var replaced *storage.Blob
+	err = s.write(w.wanted, v, p, func() (err error) {
+		replaced, err = v.Replace(&w.needle, replica.PutOptions{Durable: w.durable, Begun: w.begun})
+		return err
 	})
+	if replaced != nil && !w.keepsChunks {
+		// The put has succeeded, and repeating it would not find the old manifest. So the client gets no error.
+		if err := s.chunks.deleteReplaced(p.FileID, replaced, &w.needle); err != nil {
+			s.node.Log.Warn("chunks of a replaced manifest were not deleted", "volume", p.Volume, "error", err)
+		}
+	}
 	return size, s.notePut(v, size, err)
 }
 
@@ -235,6 +246,7 @@ func (s *Handler) fill(ctx *fasthttp.RequestCtx, w *writer, p *blob.Path, body [
 		return err
 	}
 	w.hashed, w.durable, w.wanted = len(digest)+len(part.MD5) > 0, IsTrue(ctx.QueryArgs().Peek("fsync")), wantedBy(ctx)
+	w.keepsChunks = isFalse(ctx.QueryArgs().Peek("cm"))
 	n.Pairs, err = pairsOf(h)
 	return err
 }
