@@ -163,6 +163,7 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		bind, _ := cmd.Flags().GetString("ip.bind")
 		warnUnreachable(logger, cli.PlainHost(ip), cli.PlainHost(bind), httpx.OwnAddresses())
 	}
+	hostNamesOf(cmd.Flags()).warnOfLoopback(cmd.Context(), net.DefaultResolver.LookupHost, logger)
 	if common.wholeStore {
 		warnOfContainer(cmd.Flags(), logger)
 	}
