@@ -62,8 +62,9 @@ type Trust struct {
 	current atomic.Pointer[derived]
 	looked  atomic.Int64 // the second in which the file was last looked at
 
-	mu    sync.Mutex // guards the rest
-	stamp stamp      // of what was read last
+	mu     sync.Mutex // guards the rest
+	stamp  stamp      // of what was read last
+	failed bool       // the last read has failed
 }
 
 // derived is what comes from one content of the file.
@@ -137,18 +138,21 @@ func (t *Trust) at(now time.Time) *derived {
 	return t.current.Load()
 }
 
-// refresh reads the file if it has changed. What can't be read changes nothing: the servers go on.
+// refresh reads the file if it has changed, or if the last read has failed. What can't be read changes nothing: the servers go on.
 func (t *Trust) refresh() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := stampOf(t.path)
-	if now == t.stamp {
+	changed := now != t.stamp
+	// The cause of a failure can end without a new stamp, as with chmod or chown.
+	if !changed && !t.failed {
 		return
 	}
-	t.stamp = now
 	s, err := secret.Read(t.path)
-	if err != nil {
-		t.log.Error("the secret of the cluster stays as it was: its file can't be read", "file", t.path, "err", err)
+	if t.stamp, t.failed = now, err != nil; t.failed {
+		if changed {
+			t.log.Error("the secret of the cluster stays as it was: its file can't be read", "file", t.path, "err", err)
+		}
 		return
 	}
 	t.current.Store(derive(s))

@@ -170,6 +170,22 @@ func TestFile(t *testing.T) {
 	if text := log.String(); !strings.Contains(text, "stays as it was") || strings.Contains(text, second.Text()[14:40]) {
 		t.Error(text)
 	}
+
+	// chmod changes neither the time nor the size of the file.
+	write(first.Text())
+	for _, step := range []struct {
+		mode   os.FileMode
+		signer *secret.Secret
+	}{{0o644, second}, {0o644, second}, {0o600, first}} {
+		if err := os.Chmod(path, step.mode); err != nil {
+			t.Fatal(err)
+		}
+		now = now.Add(time.Second)
+		signs(step.signer)
+	}
+	if n := strings.Count(log.String(), "stays as it was"); n != 2 {
+		t.Errorf("two failures were logged %d times", n)
+	}
 }
 
 func TestTokens(t *testing.T) {

@@ -1,13 +1,13 @@
 package disks
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"math"
 	"os"
 	"path"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"weed/internal/blob"
@@ -20,37 +20,43 @@ const sectorsName = ".weed.sectors"
 
 // sectorCount carries the count of a watch across restarts.
 type sectorCount struct {
-	recall  sync.Once
-	earlier atomic.Uint64 // of earlier processes
-	saved   uint64        // of this process; only the bay's goroutine uses it
+	recalled atomic.Bool   // the file was read or written, or does not exist
+	earlier  atomic.Uint64 // of earlier processes
+	saved    uint64        // of this process; only the bay's goroutine uses it
 }
 
 func (s *bay) badSectors() uint64 { return s.sectors.earlier.Load() + s.watch.BadSectors() }
 
-// recallSectors reads the file when the directory is first opened. A damaged file counts from 0 again.
+// recallSectors reads the file, unless an earlier call has done so. A damaged file counts from 0 again.
 func (s *bay) recallSectors() {
-	s.sectors.recall.Do(func() {
-		f, err := s.fs.Load().OpenFile(path.Join(s.path, sectorsName), os.O_RDONLY, 0)
-		if err != nil {
-			return
-		}
-		defer f.Close()
-		var count uint64
-		if _, err := fmt.Fscan(io.NewSectionReader(f, 0, 32), &count); err != nil {
-			s.sectors.saved = math.MaxUint64 // so that the file is replaced
-		}
-		s.sectors.earlier.Store(count)
-	})
+	if s.sectors.recalled.Load() {
+		return
+	}
+	f, err := s.fs.Load().OpenFile(path.Join(s.path, sectorsName), os.O_RDONLY, 0)
+	if s.sectors.recalled.Store(err == nil || errors.Is(err, os.ErrNotExist)); err != nil {
+		return
+	}
+	defer f.Close()
+	var count uint64
+	if _, err := fmt.Fscan(io.NewSectionReader(f, 0, 32), &count); err != nil {
+		s.sectors.saved = math.MaxUint64 // so that the file is replaced
+	}
+	s.sectors.earlier.Store(count)
 }
 
 // saveSectors writes the file if the count has grown. After an error the next call tries again.
 func (s *bay) saveSectors() {
+	if s.phase.Load() != serving || !s.watch.Status().State.Writable() {
+		return
+	}
+	s.recallSectors() // if that has failed when the directory was opened
 	count := s.watch.BadSectors()
-	if count == s.sectors.saved || s.phase.Load() != serving || !s.watch.Status().State.Writable() {
+	if count == s.sectors.saved {
 		return
 	}
 	if s.m.store.KeepFileIn(s.n, sectorsName, fmt.Appendln(nil, s.badSectors())) == nil {
 		s.sectors.saved = count
+		s.sectors.recalled.Store(true)
 		s.m.node.Changed()
 	}
 }
