@@ -231,7 +231,7 @@ func (k *copying) tree(ctx context.Context, source, to string, jobs chan<- job) 
 			}
 			k.directories.Add(1)
 			return nil
-		case !k.included(d.Name()):
+		case !k.included(d.Name()) && !linksToDirectory(shown, d): // that directory may have files which the pattern includes
 			return nil
 		}
 		info, err := root.Stat(filepath.FromSlash(name))
@@ -251,6 +251,14 @@ func (k *copying) tree(ctx context.Context, source, to string, jobs chan<- job) 
 		}
 		return nil
 	})
+}
+
+func linksToDirectory(name string, d fs.DirEntry) bool {
+	if d.Type()&fs.ModeSymlink == 0 {
+		return false
+	}
+	target, err := os.Stat(name)
+	return err == nil && target.IsDir()
 }
 
 // copyFile uploads one file, again if the filer could not take it now.

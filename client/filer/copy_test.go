@@ -55,6 +55,22 @@ func TestCopyAsksAgain(t *testing.T) {
 	}
 }
 
+// The pattern selects files, so it must not hide a linked directory that may contain such files.
+func TestCopyReportsALinkedDirectoryDespiteAPattern(t *testing.T) {
+	c := newClient(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusCreated)
+		fmt.Fprint(w, "{}")
+	})
+	dir := t.TempDir()
+	if err := os.Symlink(t.TempDir(), filepath.Join(dir, "2026")); err != nil {
+		t.Fatal(err)
+	}
+	copied, err := c.Copy(t.Context(), filer.CopyConfig{Sources: []string{dir}, To: "/x", Include: "*.jpg"})
+	if !errors.Is(err, filer.ErrFailed) || copied != (filer.Copied{Directories: 1, Failed: 1}) {
+		t.Errorf("%+v, %v", copied, err)
+	}
+}
+
 // TestGetThatEndsEarly makes sure that a part never passes for the whole.
 func TestGetThatEndsEarly(t *testing.T) {
 	c := newClient(t, func(w http.ResponseWriter, _ *http.Request) {

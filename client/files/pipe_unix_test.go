@@ -16,8 +16,10 @@ func TestUploadOfPipe(t *testing.T) {
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	got, err := Upload(bg, c, UploadConfig{Files: []string{path}})
-	if err == nil || len(got) != 1 || !strings.Contains(got[0].Error, "not a regular file") {
-		t.Errorf("got %+v, %v", got, err)
+	for _, cfg := range []UploadConfig{{Files: []string{path}}, {Dir: filepath.Dir(path)}} {
+		got, err := Upload(bg, c, cfg)
+		if err == nil || len(got) != 1 || !strings.Contains(got[0].Error, "not a regular file") {
+			t.Errorf("got %+v, %v", got, err)
+		}
 	}
 }

@@ -21,7 +21,7 @@ import (
 // UploadConfig says what to upload and how.
 type UploadConfig struct {
 	Files   []string // paths of regular files
-	Dir     string   // a directory whose regular files are taken too, with all below; "" is none
+	Dir     string   // a directory whose files are taken too, with all below; "" is none
 	Include string   // pattern of filepath.Match for the base names below Dir, "" is all
 	// MaxMB is the size in MiB above which a file is cut into chunks of that size; 0 never cuts.
 	// If a server refuses that size, chunks of 16 MiB are tried.
@@ -43,54 +43,97 @@ type Uploaded struct {
 }
 
 // Upload stores files: cfg.Files in their order, then those of cfg.Dir in the order of their paths. A
-// pattern that is none, or a directory that cannot be read, is an error without results.
+// pattern that is none, or a directory that cannot be read, is an error without results. Below cfg.Dir, links are
+// followed only to files in the same tree. Any other link, and a special file, fails.
 func Upload(ctx context.Context, c *client.Client, cfg UploadConfig) ([]Uploaded, error) {
 	if cfg.MaxMB < 0 || cfg.MaxMB > 1<<20 {
 		return nil, fmt.Errorf("%w: chunks of %d MB", client.ErrInvalid, cfg.MaxMB)
 	}
-	names, err := cfg.names()
+	sources, err := cfg.sources()
 	if err != nil {
 		return nil, err
 	}
-	results := make([]Uploaded, len(names))
+	results := make([]Uploaded, len(sources))
 	if err := c.FindMaster(ctx); err != nil {
-		for i, name := range names {
-			results[i] = Uploaded{FileName: filepath.Base(name), Error: err.Error()}
+		for i, s := range sources {
+			results[i] = Uploaded{FileName: filepath.Base(s.path), Error: err.Error()}
 		}
 		return results, err
 	}
 	var mu sync.Mutex
 	failed := 0
-	each(len(names), func(i int) {
+	each(len(sources), func(i int) {
 		r := &results[i]
-		r.FileName = filepath.Base(names[i])
-		if err := uploadFile(ctx, c, &cfg, names[i], r); err != nil {
+		r.FileName = filepath.Base(sources[i].path)
+		err := sources[i].refusal
+		if err == nil {
+			err = uploadFile(ctx, c, &cfg, sources[i].path, r)
+		}
+		if err != nil {
 			r.Error = err.Error()
 			mu.Lock()
 			failed++
 			mu.Unlock()
 		}
 	})
-	return results, outcome(ctx, failed, len(names))
+	return results, outcome(ctx, failed, len(sources))
 }
 
-// names lists what is to be uploaded.
-func (cfg *UploadConfig) names() ([]string, error) {
-	names := append([]string(nil), cfg.Files...)
-	if cfg.Dir == "" {
-		return names, nil
+// A source is a file to upload.
+type source struct {
+	path    string
+	refusal error // why the file is reported as failed without being opened; usually nil
+}
+
+// sources lists what is to be uploaded. Only Include leaves a file out: anything else that can't be uploaded gets a result with an error.
+func (cfg *UploadConfig) sources() (all []source, err error) {
+	for _, path := range cfg.Files {
+		all = append(all, source{path: path})
 	}
-	err := filepath.WalkDir(cfg.Dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
+	if cfg.Dir == "" {
+		return all, nil
+	}
+	dir := cfg.Dir
+	if info, err := os.Stat(dir); err != nil {
+		return nil, err
+	} else if info.IsDir() {
+		dir += string(filepath.Separator) // so that the walk enters a directory that is named by a link
+	}
+	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
 			return err
 		}
 		match, err := filepath.Match(cmp.Or(cfg.Include, "*"), d.Name())
+		next := source{path: path}
+		if d.Type()&fs.ModeSymlink != 0 && path != dir {
+			if target, err := os.Stat(path); err == nil && target.IsDir() {
+				match = true // the pattern is for the files in that directory
+			}
+			next.refusal = checkLink(dir, path)
+		}
 		if match {
-			names = append(names, path)
+			all = append(all, next)
 		}
 		return err
 	})
-	return names, err
+	return all, err
+}
+
+// checkLink accepts a link to a regular file below dir. A link that leads elsewhere could publish a file that the user has not chosen.
+func checkLink(dir, link string) error {
+	name, err := filepath.Rel(dir, link)
+	if err != nil {
+		return err
+	}
+	root, err := os.OpenRoot(dir)
+	if err != nil {
+		return err
+	}
+	defer root.Close() //nolint:errcheck // nothing was written
+	if info, err := root.Stat(name); err != nil || !info.Mode().IsRegular() {
+		return fmt.Errorf("%w: %s was not followed, because it is not a relative link to a file in the same directory tree", client.ErrInvalid, link)
+	}
+	return nil
 }
 
 func (cfg *UploadConfig) assign() client.AssignOptions {

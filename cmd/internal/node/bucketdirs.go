@@ -29,10 +29,13 @@ func (f *serverFlags) bucketDirs(dirs []string, logger *slog.Logger) (names []st
 		entries, _ := os.ReadDir(dir) // the volume server reports that
 		for _, entry := range entries {
 			name := entry.Name()
-			if !entry.IsDir() || name[0] == '.' || name == "lost+found" || slices.Contains(roster.StateNames, name) {
+			if name[0] == '.' || name == "lost+found" || slices.Contains(roster.StateNames, name) {
 				continue
 			}
 			path := filepath.Join(dir, name)
+			if info, err := os.Stat(path); err != nil || !info.IsDir() { // a link to a directory counts, too
+				continue
+			}
 			if err := errors.Join(s3request.CheckBucketName(name), checkEmpty(path)); err != nil {
 				logger.Warn("a directory does not become a bucket", "directory", path, "reason", err)
 			} else if !slices.Contains(names, name) {
