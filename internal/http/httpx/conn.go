@@ -172,6 +172,9 @@ func (c *conn) readIdle(p []byte) (int, error) {
 		}
 		return 0, io.EOF
 	}
+	if n == 0 && err != nil { // such as a reset. fasthttp would take it for a malformed request, although none has begun
+		return 0, io.EOF
+	}
 	if !c.isTLS {
 		n = mendLineEnds(p, n)
 	}

@@ -140,6 +140,8 @@ func (t *tlsConn) Read(p []byte) (int, error) {
 	switch {
 	case n == 0 && t.under.parked && isTimeout(err):
 		err = io.EOF
+	case n == 0 && err != nil && t.under.phase == phaseIdle: // an alert or a broken record, and no request: see conn.readIdle
+		err = io.EOF
 	case err == io.EOF && n > 0: // the next call gets it again
 		err = nil
 	case err == io.EOF && t.under.phase == phaseBody: // as in conn.readBody: fasthttp would take it for the end of the body
