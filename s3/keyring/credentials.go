@@ -10,10 +10,11 @@ import (
 	"weed/s3/access"
 )
 
-// opened are the records of one revision. They never change.
+// opened are the records of one revision, with one version of the configuration. They never change.
 type opened struct {
 	records  wire.S3Keys
 	with     *secret.Secret
+	own      *access.Identities // of the configuration; never nil
 	ring     *Ring
 	keys     memo[*credential]     // also of users, by the names of their records; nil for a record that is refused
 	revoked  map[string]credential // see refuseConfigured

@@ -14,7 +14,7 @@ const maxAncestors = 32
 // boundTo ends a key whose ancestors do not work, and gives any other key the earliest expiry of its ancestors.
 func (o *opened) boundTo(parent string, c credential) credential {
 	for range maxAncestors {
-		p, valid := o.ring.parent(o.unbound(parent), parent)
+		p, valid := o.parent(o.unbound(parent), parent)
 		record, stored := o.all.lookup(parent)
 		// A narrowing policy or a configuration can take away the rights with which the parent has created this key.
 		if !valid || record.Narrowed || !stored && !p.who.May(auth.Administer, "") {

@@ -63,7 +63,7 @@ func (r *Ring) Follow(ctx context.Context, site string, shared []wire.S3Key, yie
 	slices.SortStableFunc(wanted, func(a, b Key) int { return cmp.Compare(a.rank(), b.rank()) })
 	kept := map[string]bool{}
 	for i := range wanted {
-		kept[wanted[i].AccessKey] = f.plan(&wanted[i], r.isOwn(&wanted[i]))
+		kept[wanted[i].AccessKey] = f.plan(&wanted[i], r.view().isOwn(&wanted[i]))
 	}
 	gone := slices.DeleteFunc(slices.Clone(list), func(k Key) bool { return !f.isGone(&k, kept) })
 	slices.SortStableFunc(gone, func(a, b Key) int { return cmp.Compare(b.rank(), a.rank()) })

@@ -1,7 +1,6 @@
 package keyring
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 
@@ -39,7 +38,7 @@ func checkHolder(name string) error {
 
 // holderID returns the id that a name has now, or will have when it is used again. isHeld says which.
 func (r *Ring) holderID(name string) (id string, isHeld bool) {
-	all := r.now.Load().all
+	all := r.view().all
 	if all == nil || len(all.traces) == 0 || access.NameOf(name) != name && !strings.Contains(name, ":") {
 		return name, true
 	}
@@ -53,7 +52,7 @@ func (r *Ring) holderID(name string) (id string, isHeld bool) {
 		id = all.traces.webID(name)
 		isHeld = all.held()[Provider.record(provider)]
 	}
-	if id != name && (name == access.Root || cmp.Or(r.cfg.Own, noIdentities).HasAccount(name)) { // these keep their ids
+	if id != name && (name == access.Root || r.own().HasAccount(name)) { // these keep their ids
 		return name, true
 	}
 	return id, isHeld

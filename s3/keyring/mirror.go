@@ -60,10 +60,9 @@ func (d *directory) confine(who *access.Identity, site string) *access.Identity 
 }
 
 // isOwn reports whether the gateway's own configuration has the access key or the name of a record.
-func (r *Ring) isOwn(k *Key) bool {
-	own := cmp.Or(r.cfg.Own, noIdentities)
-	_, hasKey := own.Secret(k.AccessKey)
-	return hasKey || k.rank() >= userRank && own.HasAccount(k.Identity)
+func (o *opened) isOwn(k *Key) bool {
+	_, hasKey := o.own.Secret(k.AccessKey)
+	return hasKey || k.rank() >= userRank && o.own.HasAccount(k.Identity)
 }
 
 // A record refers only to records of lower or equal rank.
@@ -111,7 +110,7 @@ func (r *Ring) Share(ctx context.Context) (shared []wire.S3Key, _ error) {
 	if err := r.refresh(ctx); err != nil {
 		return nil, err
 	}
-	now, records := r.now.Load(), r.Records()
+	now, records := r.view(), r.Records()
 	for i := range now.records.Keys {
 		k := records.open(&now.records.Keys[i])
 		if k.rank() == localRank || k.site() != "" || k.Err != nil { // a record that is refused here must not work there

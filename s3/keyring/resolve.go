@@ -14,7 +14,7 @@ import (
 // directory is the records of one revision. It opens a record when that is first needed, so a change costs the same with any number of users.
 type directory struct {
 	*Snapshot
-	isOwn   func(*Key) bool                // see Ring.isOwn
+	isOwn   func(*Key) bool                // see opened.isOwn
 	held    func() map[string]bool         // the names in use: see heldName. It reads them once
 	mirrors func(site, bucket string) bool // see Ring.Confine
 	web     func() webRecords              // reads them once
@@ -23,8 +23,8 @@ type directory struct {
 	policies map[string]*access.Policy // those that were read
 }
 
-func (r *Ring) newDirectory(now wire.S3Keys, opener *Records) *directory {
-	d := &directory{Snapshot: &Snapshot{now: now, opener: *opener, traces: readTraces(&now)}, isOwn: r.isOwn, mirrors: r.isMirror,
+func (r *Ring) newDirectory(now wire.S3Keys, opener *Records, isOwn func(*Key) bool) *directory {
+	d := &directory{Snapshot: &Snapshot{now: now, opener: *opener, traces: readTraces(&now)}, isOwn: isOwn, mirrors: r.isMirror,
 		policies: map[string]*access.Policy{}}
 	d.web, d.held = sync.OnceValue(d.readWeb), sync.OnceValue(d.readHeld)
 	return d

@@ -129,7 +129,7 @@ func (r *Ring) refuseConfigured(next, before *opened) {
 			r.log.Warn("an identity of this server's configuration is refused, because an administrator has revoked it", "name", name, "remedy", remedy)
 		}
 	}
-	own := cmp.Or(r.cfg.Own, noIdentities)
+	own := next.own
 	for accessKey, who := range own.All() {
 		user := next.all.record(User.record(who.Name))
 		if next.all.traces.wasDeleted("", accessKey) {
@@ -140,7 +140,7 @@ func (r *Ring) refuseConfigured(next, before *opened) {
 			refuse(accessKey, "enable the stored key, its parent and its user again")
 		}
 	}
-	if r.cfg.Own != nil && next.all.traces.wasDeleted("", anonymousRecord) && own.Of("").HasRights() {
+	if next.all.traces.wasDeleted("", anonymousRecord) && own.Of("").HasRights() {
 		refuse(anonymousRecord, "give the rights again with user.set -actions=LIST anonymous")
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"weed/internal/security/secret"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 	"weed/s3/access"
 )
 
@@ -25,8 +27,11 @@ type Config struct {
 	// Current returns the secret of the cluster, which may change; nil: it is always that of Records.
 	Current func() *secret.Secret
 	Own     *access.Identities // of the gateway's own configuration; nil: none
-	Logger  *slog.Logger       // nil: discard
-	Every   time.Duration      // between two questions to the masters; 1 s
+	// CurrentOwn replaces Own for a configuration that can be reloaded. It is called for each request, and must return the same
+	// pointer until the identities change.
+	CurrentOwn func() *access.Identities
+	Logger     *slog.Logger  // nil: discard
+	Every      time.Duration // between two questions to the masters; 1 s
 }
 
 // Ring is the keys that a gateway knows: those of its own configuration, and those that the masters keep. It may be asked by
@@ -42,6 +47,7 @@ type Ring struct {
 	oldMasters atomic.Bool // a leader of a release that keeps no keys has responded
 
 	refreshing *semaphore.Weighted // so that an older answer never replaces a newer one
+	publishing sync.Mutex          // serializes changes of now. Unlike refreshing, it is never held while the masters are asked
 }
 
 // patience is how long the masters may take for an answer.
@@ -55,8 +61,43 @@ func New(cfg Config) *Ring {
 	cfg.Every = cmp.Or(cfg.Every, time.Second)
 	r := &Ring{cfg: cfg, log: cfg.Logger, refreshing: semaphore.NewWeighted(1), away: outage.New(cfg.Logger, outage.Grace,
 		"the masters do not report the S3 keys: the known keys stay valid", "the masters report the S3 keys again")}
-	r.now.Store(&opened{})
+	r.now.Store(&opened{own: r.own()})
 	return r
+}
+
+// own returns the identities of the configuration as it is now.
+func (r *Ring) own() *access.Identities {
+	if r.cfg.CurrentOwn != nil {
+		return cmp.Or(r.cfg.CurrentOwn(), noIdentities)
+	}
+	return cmp.Or(r.cfg.Own, noIdentities)
+}
+
+// view returns the last known records together with the current configuration. After a reload, it applies the known revocations to
+// the new identities before any request can use them, and drops the cached sessions. That needs no master.
+func (r *Ring) view() *opened {
+	if now := r.now.Load(); now.own == r.own() {
+		return now
+	}
+	r.publishing.Lock()
+	defer r.publishing.Unlock()
+	switch before, own := r.now.Load(), r.own(); {
+	case before.own == own: // another request was faster
+	case before.all == nil:
+		r.now.Store(&opened{own: own})
+	default:
+		opener := before.all.opener
+		r.now.Store(r.openRecords(before.records, &opener, before))
+	}
+	return r.now.Load()
+}
+
+// openRecords combines records with the current configuration. The result starts with empty caches.
+func (r *Ring) openRecords(records wire.S3Keys, opener *Records, before *opened) *opened {
+	next := &opened{records: records, with: opener.Secret, own: r.own(), ring: r, revoked: map[string]credential{}}
+	next.all = r.newDirectory(records, opener, next.isOwn)
+	r.refuseConfigured(next, before)
+	return next
 }
 
 // Secret implements signature.Keys. What the masters say of a key counts for one of the configuration, too: a server that is
@@ -65,30 +106,28 @@ func (r *Ring) Secret(accessKey string) (secret string, found bool) {
 	if secret, found = r.clusterSecret(accessKey); found {
 		return secret, true
 	}
-	if c, kept := r.now.Load().credential(accessKey); kept {
+	now := r.view()
+	if c, kept := now.credential(accessKey); kept {
 		return c.secret, c.secret != ""
 	}
-	if r.cfg.Own != nil {
-		return r.cfg.Own.Secret(accessKey)
-	}
-	return "", false
+	return now.own.Secret(accessKey)
 }
 
 // Stores reports whether the masters keep an access key, even if it is disabled or has expired.
 func (r *Ring) Stores(accessKey string) bool {
-	_, kept := r.now.Load().credential(accessKey)
+	_, kept := r.view().credential(accessKey)
 	return kept
 }
 
 // Configured reports whether the gateway's own configuration has this text as an access key, or as the name of an identity.
 func (r *Ring) Configured(text string) bool {
-	own := cmp.Or(r.cfg.Own, noIdentities)
+	own := r.own()
 	_, found := own.Secret(text)
 	return found || own.Named(text) != nil
 }
 
 // Complete implements signature.LateKeys. A gateway with keys of its own serves before the masters have reported theirs.
-func (r *Ring) Complete() bool { return r.now.Load().all != nil }
+func (r *Ring) Complete() bool { return r.view().all != nil }
 
 // Of returns the identity of an access key, and for "", a disabled and an unknown one that of everybody.
 func (r *Ring) Of(accessKey string) *access.Identity {
@@ -100,12 +139,12 @@ func (r *Ring) Of(accessKey string) *access.Identity {
 	if _, found := r.clusterSecret(accessKey); found {
 		return clusterAdmin
 	}
-	now := r.now.Load()
+	now := r.view()
 	c, kept := now.credential(accessKey)
 	if c.who != nil {
 		return c.who
 	}
-	own := cmp.Or(r.cfg.Own, noIdentities)
+	own := now.own
 	if _, found := own.Secret(accessKey); found && !kept {
 		return own.Of(accessKey)
 	}
@@ -120,7 +159,7 @@ var (
 
 // Named returns the identity of a user, or else of the only key with that name. It returns nil if there is none.
 func (r *Ring) Named(name string) (who *access.Identity) {
-	now := r.now.Load()
+	now := r.view()
 	if user := now.who(User.record(name)); user != nil {
 		return user
 	}
@@ -132,7 +171,7 @@ func (r *Ring) Named(name string) (who *access.Identity) {
 			who = now.who(k.AccessKey)
 		}
 	}
-	return cmp.Or(who, cmp.Or(r.cfg.Own, noIdentities).Named(name))
+	return cmp.Or(who, now.own.Named(name))
 }
 
 // User implements auth.Users.
@@ -140,7 +179,7 @@ func (r *Ring) User(accessKey string) auth.User { return r.Of(accessKey) }
 
 // Knows implements auth.Users.
 func (r *Ring) Knows(accessKey, secret string) (bool, error) {
-	now := r.now.Load()
+	now := r.view()
 	if key, token := auth.CutToken(accessKey); token != "" && now.all != nil {
 		c, err := r.session(key, token)
 		return err == nil && auth.Matches(c.hash, secret), nil
@@ -148,7 +187,7 @@ func (r *Ring) Knows(accessKey, secret string) (bool, error) {
 	if c, kept := now.credential(accessKey); kept {
 		return auth.Matches(c.hash, secret), nil
 	}
-	own := cmp.Or(r.cfg.Own, noIdentities)
+	own := now.own
 	if _, found := own.Secret(accessKey); !found && now.all == nil && r.secret() != nil {
 		return false, errUnheard
 	}
@@ -163,7 +202,7 @@ var nobody = &access.Identity{Name: access.Anonymous, Account: access.Anonymous}
 // any, that one is taken over and returned, also when there are others. A gateway with keys of its own makes none, and
 // waits only briefly. The error is that of ctx.
 func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
-	if former == nil && r.cfg.Own != nil && r.cfg.Own.HasKeys() {
+	if former == nil && r.own().HasKeys() {
 		r.awaitRevocations(ctx)
 		return nil, nil
 	}
@@ -174,7 +213,7 @@ func (r *Ring) Begin(ctx context.Context, former *Key) (first *Key, err error) {
 	for {
 		err := r.refresh(ctx)
 		if err == nil {
-			now := &r.now.Load().records
+			now := &r.view().records
 			if _, missing := find(now, key.AccessKey); missing == nil { // be it by a try whose outcome was not known
 				r.away.Note(nil)
 				return &key, nil
@@ -266,7 +305,7 @@ func (r *Ring) refresh(ctx context.Context) error {
 		return err
 	}
 	defer r.refreshing.Release(1)
-	before := r.now.Load()
+	before := r.view()
 	records, err := r.cfg.Masters.S3Keys(ctx, before.records)
 	if errors.Is(err, client.ErrNoS3Keys) {
 		r.oldMasters.Store(true)
@@ -275,8 +314,9 @@ func (r *Ring) refresh(ctx context.Context) error {
 	if err != nil || before.all != nil && records.Same(&before.records) && before.with == opener.Secret {
 		return err
 	}
-	next := &opened{records: records, with: opener.Secret, ring: r, all: r.newDirectory(records, opener), revoked: map[string]credential{}}
-	r.refuseConfigured(next, before)
+	r.publishing.Lock()
+	defer r.publishing.Unlock()
+	next := r.openRecords(records, opener, r.now.Load())
 	if before.all == nil || before.with != opener.Secret { // the operator hears of a wrong secret before a client does
 		for i := range records.Keys {
 			next.stored(records.Keys[i].AccessKey)

@@ -2,7 +2,6 @@ package keyring
 
 import (
 	"bytes"
-	"cmp"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -59,21 +58,20 @@ func (c *credential) stamp() []byte {
 }
 
 // parent returns a lasting key that can sign. A narrowed key is no parent, because a session policy would replace the key's policy.
-func (r *Ring) parent(stored *credential, accessKey string) (c credential, valid bool) {
-	if secret, found := r.clusterSecret(accessKey); found {
+func (o *opened) parent(stored *credential, accessKey string) (c credential, valid bool) {
+	if secret, found := o.ring.clusterSecret(accessKey); found {
 		return credential{secret: secret, who: clusterAdmin}, true
 	}
 	if c, kept := stored.now(); kept {
 		return c, c.secret != "" && !c.narrowed
 	}
-	own := cmp.Or(r.cfg.Own, noIdentities)
-	secret, found := own.Secret(accessKey)
-	return credential{secret: secret, who: own.Of(accessKey)}, found
+	secret, found := o.own.Secret(accessKey)
+	return credential{secret: secret, who: o.own.Of(accessKey)}, found
 }
 
 // Stamp returns a text that changes for good when a stored key or its user is disabled or deleted. It is "" for all other keys.
 func (r *Ring) Stamp(accessKey string) string {
-	if c, _ := r.now.Load().credential(accessKey); c.who != nil {
+	if c, _ := r.view().credential(accessKey); c.who != nil {
 		return string(c.stamp())
 	}
 	return ""
@@ -81,8 +79,8 @@ func (r *Ring) Stamp(accessKey string) string {
 
 // Assume returns a temporary key with the rights of a lasting key, cut by the session policies. The errors are of package s3err.
 func (r *Ring) Assume(accessKey string, terms Terms) (Session, error) {
-	now := r.now.Load()
-	c, valid := r.parent(now.stored(accessKey), accessKey)
+	now := r.view()
+	c, valid := now.parent(now.stored(accessKey), accessKey)
 	if !valid {
 		return Session{}, s3err.AccessDenied.For("only a lasting key can ask for a temporary key, and only without a narrowing policy")
 	}
@@ -159,7 +157,7 @@ func (r *Ring) redeem(now *opened, t *ticket) (c credential, heldBytes int, err 
 		}
 		return c, heldBytes + c.who.BytesBeyond(nil), nil
 	}
-	parent, valid := r.parent(now.stored(t.Parent), t.Parent)
+	parent, valid := now.parent(now.stored(t.Parent), t.Parent)
 	if !valid || !bytes.Equal(parent.stamp(), t.Stamp) {
 		return credential{}, 0, errEnded
 	}
@@ -184,7 +182,7 @@ func (r *Ring) openTicket(accessKey, token string) (*ticket, error) {
 
 // session returns a temporary key that is valid now.
 func (r *Ring) session(accessKey, token string) (credential, error) {
-	now := r.now.Load()
+	now := r.view()
 	c, found := now.sessions.find(accessKey, token)
 	if !found {
 		t, err := r.openTicket(accessKey, token)

@@ -131,7 +131,7 @@ func (r *Records) Map(ctx context.Context, m Mapping) error {
 
 // Providers returns the providers that the ring knows, in the order of their names.
 func (r *Ring) Providers() []webid.Provider {
-	if all := r.now.Load().all; all != nil {
+	if all := r.view().all; all != nil {
 		return all.web().providers
 	}
 	return nil
@@ -201,7 +201,7 @@ func (r *Ring) assumeWeb(who *webid.Identity, terms Terms, console bool) (Sessio
 	if len(who.Name) > maxWebNameBytes {
 		return Session{}, s3err.AccessDenied.For("the name in the token has more than %d bytes", maxWebNameBytes)
 	}
-	now := r.now.Load()
+	now := r.view()
 	t := &webTicket{Provider: who.Provider, Issuer: who.Issuer, Audience: who.Audience, Name: webName(who), Mappings: map[string]int64{}, Console: console}
 	if now.all != nil {
 		t.Stamp = new(now.all.web().stamps[who.Provider][who.Audience])

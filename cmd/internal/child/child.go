@@ -28,6 +28,12 @@ const (
 	listenerFile = 4
 )
 
+// The messages that a parent sends over the link. Each is one byte.
+const (
+	connectionMessage = iota // has the descriptor of a connection attached
+	reloadMessage
+)
+
 // Process is a child, as its parent sees it.
 type Process struct {
 	command  *exec.Cmd
@@ -157,6 +163,13 @@ func (p *Process) Poke() {
 	_ = p.command.Process.Signal(syscall.SIGUSR1) // it may have ended
 }
 
+// Reload sends on the child's Parent.Reloads. It uses the link, because SIGHUP would kill a child that has only just started.
+func (p *Process) Reload() error {
+	_ = p.link.SetWriteDeadline(time.Now().Add(time.Second)) // a closed link fails below
+	_, err := p.link.Write([]byte{reloadMessage})
+	return err
+}
+
 // Stop asks the child to end, and kills it after a time. When Stop returns, the child runs no more code, and its port is free.
 // The process itself may stay for as long as a disk blocks one of its threads.
 func (p *Process) Stop(patience time.Duration) {
@@ -182,7 +195,9 @@ func (p *Process) Pass(conn *net.TCPConn) error {
 		return err
 	}
 	_ = p.link.SetWriteDeadline(time.Now().Add(time.Second)) // a closed link fails below
-	if controlErr := raw.Control(func(fd uintptr) { _, _, err = p.link.WriteMsgUnix([]byte{0}, syscall.UnixRights(int(fd)), nil) }); controlErr != nil {
+	if controlErr := raw.Control(func(fd uintptr) {
+		_, _, err = p.link.WriteMsgUnix([]byte{connectionMessage}, syscall.UnixRights(int(fd)), nil)
+	}); controlErr != nil {
 		return controlErr
 	}
 	return err

@@ -13,10 +13,11 @@ import (
 
 // Parent is the parent, as its child sees it.
 type Parent struct {
-	Poked  chan os.Signal // by Process.Poke
-	link   *net.UnixConn
-	socket *os.File
-	passed chan net.Conn
+	Poked   chan os.Signal // by Process.Poke
+	Reloads chan os.Signal // by Process.Reload, or by a SIGHUP for this process or its group
+	link    *net.UnixConn
+	socket  *os.File
+	passed  chan net.Conn
 }
 
 // Attach connects a child with its parent. When the parent ends, the process exits at once, as if the machine had crashed.
@@ -26,8 +27,10 @@ func Attach() (*Parent, error) {
 		return nil, fmt.Errorf("the environment variable %s is only for the processes that weed server -disks starts: %w", Variable, err)
 	}
 	signal.Ignore(syscall.SIGINT) // Ctrl-C reaches the whole process group, and the parent stops its children in order
-	p := &Parent{Poked: make(chan os.Signal, 1), link: link, socket: os.NewFile(listenerFile, "listener"), passed: make(chan net.Conn, 128)}
+	p := &Parent{Poked: make(chan os.Signal, 1), Reloads: make(chan os.Signal, 1), link: link,
+		socket: os.NewFile(listenerFile, "listener"), passed: make(chan net.Conn, 128)}
 	signal.Notify(p.Poked, syscall.SIGUSR1)
+	signal.Notify(p.Reloads, syscall.SIGHUP)
 	go p.receive()
 	return p, nil
 }
@@ -38,14 +41,19 @@ func SetName(name string) {
 }
 
 func (p *Parent) receive() {
-	control := make([]byte, syscall.CmsgSpace(4))
+	message, control := make([]byte, 1), make([]byte, syscall.CmsgSpace(4))
 	for {
-		n, controlBytes, _, _, err := p.link.ReadMsgUnix(make([]byte, 1), control)
+		n, controlBytes, _, _, err := p.link.ReadMsgUnix(message, control)
 		if err != nil || n == 0 {
 			HangUp()
 			os.Exit(1)
 		}
-		if conn := connectionIn(control[:controlBytes]); conn != nil {
+		if message[0] == reloadMessage {
+			select {
+			case p.Reloads <- syscall.SIGHUP:
+			default: // a reload is pending already
+			}
+		} else if conn := connectionIn(control[:controlBytes]); conn != nil {
 			select {
 			case p.passed <- conn:
 			default: // nobody accepts, and this loop must still notice the parent's end

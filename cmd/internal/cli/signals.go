@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 
@@ -46,6 +47,14 @@ func SignalContext(parent context.Context) (ctx context.Context, stop func()) {
 		cancel(nil)
 	}
 }
+
+// Hangups makes SIGHUP harmless for the rest of the process's life, and returns the channel that receives it. The channel keeps one
+// signal, so a reload that is requested during the start or during another reload is not lost.
+var Hangups = sync.OnceValue(func() <-chan os.Signal {
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	return hangups
+})
 
 // heedSignals calls cancel for the first signal and exit for the second, until signals is closed.
 func heedSignals(signals <-chan os.Signal, cancel context.CancelCauseFunc, exit func(code int)) {

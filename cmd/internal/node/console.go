@@ -17,12 +17,11 @@ import (
 	"weed/internal/meta/unready"
 	"weed/internal/wire"
 	"weed/master"
-	"weed/s3/access"
 	"weed/s3/keyring"
 )
 
 // withConsole gives a master its console while run runs. own are identities besides those of the masters.
-func withConsole(ctx context.Context, m *master.Config, own *access.Identities, backsUp bool, logger *slog.Logger, run func() error) error {
+func withConsole(ctx context.Context, m *master.Config, own *identityLoader, backsUp bool, logger *slog.Logger, run func() error) error {
 	g := m.Guard
 	cfg := console.Config{NoBackupTarget: !backsUp, Guard: g, Trust: toolTrust(g), Users: g.Users, Version: m.Version, Logger: logger}
 	var err error
@@ -34,7 +33,7 @@ func withConsole(ctx context.Context, m *master.Config, own *access.Identities, 
 		return err
 	}
 	if cfg.Users == nil && cfg.Trust != nil {
-		cfg.Users = keyring.NewOnDemand(keyring.Config{Records: keyring.Records{Masters: cfg.Client}, Current: cfg.Trust.Secret, Own: own, Logger: logger})
+		cfg.Users = keyring.NewOnDemand(keyring.Config{Records: keyring.Records{Masters: cfg.Client}, Current: cfg.Trust.Secret, CurrentOwn: own.current, Logger: logger})
 	}
 	c := console.Start(ctx, cfg)
 	m.Console = c.Serve

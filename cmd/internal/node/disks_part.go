@@ -48,6 +48,7 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 		}
 	}
 	logger, quiet := cli.NewLogger().With("disk", p.pathAt(me.Ordinal)), slog.New(slog.DiscardHandler)
+	defer p.files.watch(parent.Reloads, logger)()
 	RaiseFileLimit(quiet, enoughFiles) // the parent has logged all this
 	respectMemoryLimit(f.common.memoryShare, quiet)
 	defer func() { err = errors.Join(err, p.close()) }()

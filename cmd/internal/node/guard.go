@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"weed/client"
+	"weed/cmd/internal/child"
 	"weed/cmd/internal/cli"
 	"weed/internal/cluster/failures"
 	"weed/internal/http/httpx"
@@ -22,7 +23,6 @@ import (
 	"weed/internal/security/secret"
 	"weed/internal/security/trust"
 	"weed/internal/wire"
-	"weed/s3/access"
 	"weed/s3/keyring"
 )
 
@@ -55,6 +55,7 @@ type protection struct {
 	exposure exposureFlags
 	settings *seaweed.Security
 	tls      map[string]*tls.Config // by role: master, volume, filer
+	files    reloader
 	closers  []func() error
 
 	beyondLoopback bool
@@ -64,6 +65,7 @@ type protection struct {
 func (f *nodeFlags) protection(roles []string) (*protection, error) {
 	p := &protection{guard: &httpx.Guard{}, flags: f.guard, settings: &seaweed.Security{}, tls: map[string]*tls.Config{},
 		exposure: f.exposure, beyondLoopback: !IsLoopback(f.listensAt())}
+	_, p.files.isChild = os.LookupEnv(child.Variable)
 	settings, err := seaweed.ReadSecurity(seaweed.SecurityDirs(), os.Environ())
 	if err != nil {
 		return p, err
@@ -104,7 +106,7 @@ func (p *protection) readCertificates(roles []string) (err error) {
 			files.cert, files.key = cmp.Or(files.cert, theirs.Cert), cmp.Or(files.key, theirs.Key)
 			files.clientCA, files.requireClient = cmp.Or(files.clientCA, theirs.CA), files.requireClient || theirs.CA != ""
 		}
-		if p.tls[role], err = files.config(); err != nil {
+		if p.tls[role], err = p.files.tlsConfig(files); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -152,7 +154,7 @@ func (p *protection) adopt(own *secret.Secret) error {
 }
 
 // open makes what the guards need while servers run. The caller ends with close. own are identities besides those of the masters.
-func (p *protection) open(masters []string, own *access.Identities, logger *slog.Logger) (err error) {
+func (p *protection) open(masters []string, own *identityLoader, logger *slog.Logger) (err error) {
 	g := p.guard
 	if p.settings.File != "" {
 		logger.Info("SeaweedFS's settings for security are used", "file", p.settings.File)
@@ -178,12 +180,12 @@ func (p *protection) open(masters []string, own *access.Identities, logger *slog
 		return err
 	}
 	p.closers = append(p.closers, c.Close)
-	g.Users = keyring.NewOnDemand(keyring.Config{Records: keyring.Records{Masters: c}, Current: g.Trust.Secret, Own: own, Logger: logger})
+	g.Users = keyring.NewOnDemand(keyring.Config{Records: keyring.Records{Masters: c}, Current: g.Trust.Secret, CurrentOwn: own.current, Logger: logger})
 	return nil
 }
 
 // join is open for a server beside the masters. Without the secret it would be the open door of a closed cluster, so it asks them.
-func (p *protection) join(ctx context.Context, masters []string, own *access.Identities, logger *slog.Logger) error {
+func (p *protection) join(ctx context.Context, masters []string, own *identityLoader, logger *slog.Logger) error {
 	if err := p.check(); err != nil { // `weed server` has not found the directory with its secret
 		return err
 	}

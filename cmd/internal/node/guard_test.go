@@ -50,7 +50,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = os.Chtimes(cert.CertFile, time.Unix(1, 0), time.Unix(1, 0)) // the next one may come within the same tick of the file system
-	config, err := serverFiles{cert: cert.CertFile, key: cert.KeyFile, clientCA: cert.CertFile}.config()
+	config, err := new(reloader).tlsConfig(serverFiles{cert: cert.CertFile, key: cert.KeyFile, clientCA: cert.CertFile})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -145,7 +145,7 @@ func (n node) advertise(port int) string { return net.JoinHostPort(n.ip, strconv
 // listen returns the host:port to listen on.
 func (n node) listen(port int) string { return net.JoinHostPort(n.bind, strconv.Itoa(port)) }
 
-// serve runs a server with what belongs to the whole process around it: the limit of open files and the
+// serve runs a server with what belongs to the whole process around it: the limit of open files, reloads and the
 // profiles. run must return once its context has ended and requests have been answered.
 func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slog.Logger) error) error {
 	if err := errors.Join(checkDirs(cmd.Flags(), common.skipDirs...), checkPorts(cmd.Flags())); err != nil {
@@ -155,6 +155,7 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		return errors.New("-secretFile is empty: name the file, or leave the flag out for an open server")
 	}
 	logger := cli.NewLogger()
+	defer common.protected.files.watch(cli.Hangups(), logger)()
 	RaiseFileLimit(logger, enoughFiles)
 	respectMemoryLimit(cmp.Or(common.memoryShare, MemoryLimit()), logger)
 	// No client is told where a filer is, and the clients of a whole store's gateway or filer need no other address.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -88,9 +87,9 @@ type gateway struct {
 	serves  bool
 	address string // that others are told
 	cfg     s3.Config
-	origins *httpx.Origins     // of its own flag, or nil
-	keys    *access.Identities // of the flags and the environment; there may be none
-	dir     string             // that the first key is kept in
+	origins *httpx.Origins  // of its own flag, or nil
+	keys    *identityLoader // of the flags and the environment; there may be none
+	dir     string          // that the first key is kept in
 	// uploadTime is after how long an unfinished upload is removed to which no part has come.
 	uploadTime time.Duration
 	// secret is that of the cluster, nil if there is none; with it the masters keep the keys.
@@ -106,9 +105,9 @@ type gateway struct {
 func (f *s3Flags) parse(n node) (*gateway, error) {
 	if f.prefix != "" && !f.on {
 		_, secretErr := n.secret.given()
-		keys, err := f.identities()
+		keys, err := f.identities(&n.files)
 		if err != nil && f.config == "" { // half a key in the environment, which may be there for something else
-			keys, err = access.NewIdentities(), nil
+			err = nil
 		}
 		return &gateway{secret: n.secret.Find, keys: keys}, errors.Join(secretErr, err)
 	}
@@ -147,44 +146,25 @@ func (f *s3Flags) parse(n node) (*gateway, error) {
 	if f.cert+f.key != "" {
 		files.cert, files.key, name = f.cert, f.key, f.prefix+"cert"
 	}
-	if g.cfg.TLS, err = files.config(); err != nil {
+	if g.cfg.TLS, err = n.files.tlsConfig(files); err != nil {
 		errs = append(errs, cli.BadValue(name, err))
 	}
-	g.cfg.Website, err = f.website.parse(host, g.cfg.TLS)
+	g.cfg.Website, err = f.website.parse(host, g.cfg.TLS, &n.files)
 	errs = append(errs, err)
 	_, secretErr := n.secret.given()
-	g.keys, err = f.identities()
+	g.keys, err = f.identities(&n.files)
 	return g, errors.Join(append(errs, secretErr, err)...)
 }
 
-// KeyVariables are pairs of environment variables that hold a key: those of AWS, and those of MinIO.
-var KeyVariables = [][2]string{{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"}, {"MINIO_ROOT_USER", "MINIO_ROOT_PASSWORD"}}
-
-// identities are those of the file and of the environment.
-func (f *s3Flags) identities() (*access.Identities, error) {
-	ids := access.NewIdentities()
-	if f.config != "" {
-		file, err := os.Open(f.config)
-		if err == nil {
-			if ids, err = access.ReadIdentities(file); err != nil {
-				err = fmt.Errorf("%s: %w", f.config, err)
-			}
-			_ = file.Close()
-		}
-		if err != nil {
-			return nil, cli.BadValue(f.prefix+"config", err)
-		}
+// identities loads those of the file and of the environment. After an error, the loader has none.
+func (f *s3Flags) identities(files *reloader) (*identityLoader, error) {
+	l := &identityLoader{file: f.config, flag: f.prefix + "config", ignoreAwsKey: f.ignoreAwsKey}
+	l.loaded.Store(access.NewIdentities())
+	if f.config == "" {
+		return l, l.reload()
 	}
-	for _, names := range KeyVariables {
-		key, secret := os.Getenv(names[0]), os.Getenv(names[1])
-		if key == "" && secret == "" || f.ignoreAwsKey && names == KeyVariables[0] {
-			continue
-		}
-		if err := ids.AddAdmin(key, secret); err != nil {
-			return nil, fmt.Errorf("%s and %s: %w", names[0], names[1], err)
-		}
-	}
-	return ids, nil
+	files.identities = l
+	return l, files.atStart(l.reload(), f.config)
 }
 
 // keyFile is the name of the file that holds the first key.
@@ -198,7 +178,7 @@ func (g *gateway) firstKey(shared bool, out io.Writer, logger *slog.Logger) erro
 		return err
 	}
 	if found {
-		if err := g.keys.AddAdmin(key.AccessKey, key.Secret); err != nil {
+		if err := g.keys.addFirstKey(key); err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
 		logger.Info("a key for S3 clients is in a file", "file", path)
@@ -214,7 +194,7 @@ func (g *gateway) firstKey(shared bool, out io.Writer, logger *slog.Logger) erro
 	}
 	logger.Info("a first key for S3 clients was created", "file", path)
 	g.show(key, "It is saved in "+path, out)
-	return g.keys.AddAdmin(key.AccessKey, key.Secret)
+	return g.keys.addFirstKey(key)
 }
 
 // show shows a first key on a terminal, and where it is found later. It reports whether there is a terminal.

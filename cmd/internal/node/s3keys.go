@@ -63,7 +63,8 @@ func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*ga
 	proof := g.trust
 	switch {
 	case s == nil:
-		if err := g.firstKey(shared, out, logger); err != nil || !g.keys.HasKeys() {
+		// A file without keys may get some with a reload.
+		if err := g.firstKey(shared, out, logger); err != nil || !g.keys.HasKeys() && g.keys.file == "" {
 			return k, err
 		}
 	case g.trust == nil: // the masters of an open store want the secret for changes of keys, too
@@ -74,7 +75,7 @@ func (g *gateway) openKeys(shared bool, out io.Writer, logger *slog.Logger) (*ga
 	if k.client, err = client.New(client.Config{Masters: g.masters, DialTimeout: pause.Limit, Trust: proof, Store: g.cfg.Guard.Store().Send}); err != nil {
 		return nil, err
 	}
-	k.ring = keyring.New(keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Current: k.secret, Own: g.keys, Logger: logger})
+	k.ring = keyring.New(keyring.Config{Records: keyring.Records{Masters: k.client, Secret: s}, Current: k.secret, CurrentOwn: g.keys.current, Logger: logger})
 	k.Users = k.ring
 	return k, nil
 }

@@ -37,7 +37,7 @@ func (f *websiteFlags) register(flags *pflag.FlagSet, gatewayPrefix string) {
 }
 
 // parse checks the flags. host and secure are the address and the TLS of the S3 port.
-func (f *websiteFlags) parse(host string, secure *tls.Config) (cfg s3.WebsiteConfig, err error) {
+func (f *websiteFlags) parse(host string, secure *tls.Config, files *reloader) (cfg s3.WebsiteConfig, err error) {
 	if f.port == 0 {
 		if f.bind+f.domainName+f.cert+f.key != "" {
 			err = fmt.Errorf("the flags for websites have no effect without -%sport: give a port, or leave them out", f.prefix)
@@ -56,8 +56,7 @@ func (f *websiteFlags) parse(host string, secure *tls.Config) (cfg s3.WebsiteCon
 	}
 	cfg.Domains = append(cfg.Domains, "localhost") // browsers resolve its subdomains by themselves
 	if f.cert+f.key != "" {                        // visitors have no client certificates
-		files := serverFiles{cert: f.cert, key: f.key}
-		if cfg.TLS, err = files.config(); err != nil {
+		if cfg.TLS, err = files.tlsConfig(serverFiles{cert: f.cert, key: f.key}); err != nil {
 			errs = append(errs, cli.BadValue(f.prefix+"cert", err))
 		}
 	}

@@ -32,7 +32,7 @@ func TestWebsiteFlags(t *testing.T) {
 		if port, host := PortOf(flags, flag), HostOf(flags, flag); port != c.port || host != c.host {
 			t.Errorf("%s: the start checks %s:%d", c.args, host, port)
 		}
-		switch cfg, err := f.website.parse(f.bind, ofS3); {
+		switch cfg, err := f.website.parse(f.bind, ofS3, new(reloader)); {
 		case (err != nil) != (c.fault != "") || err != nil && !strings.Contains(err.Error(), c.fault):
 			t.Errorf("%s: %v, want %q", c.args, err, c.fault)
 		case c.host != "" && (cfg.Bind != c.host+":81" || cfg.TLS != ofS3 || !slices.Equal(cfg.Domains, []string{"sites.test", "localhost"})):

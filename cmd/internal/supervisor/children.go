@@ -3,6 +3,7 @@ package supervisor
 import (
 	"encoding/json"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -85,6 +86,18 @@ func (c *children) start() {
 			j.stop(evictTime)
 		default: // a volume server looks after a disk that fails, and still serves what can be read
 			c.reap(j)
+		}
+	}
+}
+
+// reload asks the running children to reload their files. A child that starts later reads the files anyway.
+func (c *children) reload() {
+	for _, j := range slices.Concat(c.seats, c.volumes) {
+		if j.process == nil {
+			continue
+		}
+		if err := j.process.Reload(); err != nil {
+			c.Log.Error("SIGHUP: a process did not get the request to reload its files", "disk", j.path, "error", err)
 		}
 	}
 }

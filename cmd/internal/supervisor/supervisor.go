@@ -12,7 +12,10 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"weed/client"
@@ -65,7 +68,7 @@ type machine struct {
 	client *client.Client
 }
 
-// Run supervises a machine. It returns when ctx has ended and the children have finished their requests.
+// Run supervises a machine, and passes SIGHUP on to the children. It returns when ctx has ended and the children have finished their requests.
 func Run(ctx context.Context, cfg Config) (err error) {
 	m := &machine{Config: cfg}
 	if m.client, err = client.New(client.Config{Masters: m.masters(), Trust: cfg.Trust, RetryWait: -1, Store: cfg.Pin.Send}); err != nil {
@@ -79,6 +82,9 @@ func Run(ctx context.Context, cfg Config) (err error) {
 			return err
 		}
 	}
+	hangups := make(chan os.Signal, 1)
+	signal.Notify(hangups, syscall.SIGHUP)
+	defer signal.Stop(hangups)
 	var passing sync.WaitGroup
 	if all.start(); entrance != nil {
 		passing.Go(func() { all.door.serve(ctx, entrance) })
@@ -88,6 +94,11 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	orders, masters, drained := make(chan wire.DiskOrder), m.masters(), new(drains)
 	passing.Go(func() { fetchOrders(ctx, m.client, masters, addresses(cfg.Volumes), drained, orders) })
 	for pause.For(ctx, roundTime) {
+		select {
+		case <-hangups:
+			all.reload()
+		default:
+		}
 		var order wire.DiskOrder
 		select {
 		case order = <-orders:
