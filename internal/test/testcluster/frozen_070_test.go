@@ -26,7 +26,7 @@ func TestDataOf070(t *testing.T) {
 	run := func(name string, test func(s frozenSets)) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(thawSets(t))
+			test(thawSets(t, "0.7.0/stripes"))
 		})
 	}
 	afterDissolving := map[string]string{"open": "open", "closed": "closed", "rebuilt": "closed"}
@@ -71,15 +71,15 @@ func TestDataOf070(t *testing.T) {
 	})
 }
 
-// frozenSets is the archive of 0.7.0, and the machine that serves it.
+// frozenSets is an archive with sets, and the machine that serves it.
 type frozenSets struct {
 	*frozenStore
 	live *stripedStore
 }
 
-func thawSets(t *testing.T) frozenSets {
+func thawSets(t *testing.T, archive string) frozenSets {
 	live := newStripedStore(t, 1, 0)
-	s, _ := thaw(t, "0.7.0/stripes", live.machines)
+	s, _ := thaw(t, archive, live.machines)
 	trust, err := client.ReadSecret(live.secret)
 	live.must(err)
 	live.client, err = client.New(client.Config{Masters: []string{live.m.at.Addr}, Trust: trust})
