@@ -49,12 +49,14 @@ jobs:
       image: golang:1.26-bookworm
       # The tests mount small disks, create network namespaces, and use IPv6 on loopback.
       options: --privileged --init --sysctl net.ipv6.conf.all.disable_ipv6=0
+      # A privileged container has only the devices that existed at its start, and the kernel creates loop devices on demand.
+      volumes: ["/dev:/dev"]
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           fetch-depth: 0 # the upgrade tests build earlier releases
       - run: git config --global --add safe.directory "$PWD"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
@@ -66,7 +68,7 @@ jobs:
           xargs -rn1 </sys/fs/cgroup/cgroup.procs >/sys/fs/cgroup/job/cgroup.procs || true
           sed -E 's/\w+/+&/g' /sys/fs/cgroup/cgroup.controllers >/sys/fs/cgroup/cgroup.subtree_control
       - run: .ci/long ${{ matrix.part }}
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: failure()
         with:
           name: ${{ matrix.part }}

@@ -1,4 +1,4 @@
-# Publishes a version tag under the name of the repository in which it runs:
+# Runs the gate on a version tag, and then publishes the tag under the name of the repository in which it runs:
 #   the packages, as a GitHub release
 #   ghcr.io/OWNER/REPOSITORY:VERSION and :VERSION-compat
 #   oci://ghcr.io/OWNER/REPOSITORY/charts/weed
@@ -16,13 +16,16 @@ defaults:
     shell: bash
 
 jobs:
+  gate:
+    uses: ./.github/workflows/ci.yml
+
   # The build runs other people's tools, so it has no right to publish.
   build:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     container: golang:1.26-bookworm
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: git config --global --add safe.directory "$PWD"
@@ -36,13 +39,13 @@ jobs:
       - run: make packages
       - name: Check that no image was left out
         run: ls dist/weed-*-image{,-compat}-{amd64,arm64}.tar
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: dist
           path: dist
 
   publish:
-    needs: build
+    needs: [gate, build]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:
@@ -51,10 +54,10 @@ jobs:
     env:
       GH_TOKEN: ${{ github.token }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: dist
           path: dist
@@ -82,4 +85,4 @@ jobs:
         run: |
           sha256sum weed* >SHA256SUMS
           gh release create "$GITHUB_REF_NAME" ./* --verify-tag --title "weed $VERSION" --notes \
-            "The images are \`$IMAGE:$VERSION\` and \`$IMAGE:$VERSION-compat\`. See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
+            "The images are \`$IMAGE:$VERSION\` and \`$IMAGE:$VERSION-compat\`. In the second one, \`/usr/share/doc/SOURCES.txt\` says where to get the source of its Debian packages. See [the changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
