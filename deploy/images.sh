@@ -7,7 +7,8 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$4"
 
 go -C "$tool" build -buildvcs=false -o "$work/image" .
-pack=("$work/image" -license="$tool/../../LICENSE" -binary="$1" -version="$2" -arch="$3" -time="$(git -C "$tool" log -1 --format=%ct)")
+go -C "$tool/../.." run -buildvcs=false ./tools/notices -arch="$3" >"$work/notices"
+pack=("$work/image" -license="$tool/../../LICENSE" -notices="$work/notices" -binary="$1" -version="$2" -arch="$3" -time="$(git -C "$tool" log -1 --format=%ct)")
 "${pack[@]}" -out="$4/weed-$2-image-$3.tar"
 if ! command -v mmdebstrap >/dev/null; then
 	rm -f "$4/weed-$2-image-compat-$3.tar"

@@ -27,6 +27,8 @@ for ARCH in ${architectures[*]}; do
 	make --no-print-directory install BIN="$work/weed" SUDO_USER=nobody DESTDIR="$STAGE" PREFIX=/usr >/dev/null
 	GOOS=linux GOARCH=$ARCH make --no-print-directory build BIN="$STAGE/usr/bin/weed"
 	deploy/manual.sh "$STAGE/usr/share/doc/weed"
+	go run -buildvcs=false ./tools/notices -arch="$ARCH" >"$work/notices"
+	install -m 644 "$work/notices" "$STAGE/usr/share/doc/weed/THIRD-PARTY-NOTICES.txt"
 
 	"$nfpm" package --config deploy/nfpm.yaml --packager deb --target "$out/weed_${PACKAGE_VERSION}_$ARCH.deb"
 	"$nfpm" package --config deploy/nfpm.yaml --packager rpm --target "$out/weed-$PACKAGE_VERSION.$ARCH.rpm"

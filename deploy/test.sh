@@ -23,6 +23,8 @@ part() {
 version=$(dpkg-deb -f "$deb" Version)
 dpkg --compare-versions "$version" gt 0.20261225.222612+g6260e50 || { echo "apt would take $version for a downgrade from 0.2.0" >&2; exit 1; }
 
+test/notices.sh "$(dirname "$deb")" "$deb"
+
 mmdebstrap --quiet --variant=essential --include=passwd,btrfs-progs bookworm "$work/debian"
 rm -f "$work/debian/etc/resolv.conf" # that of this machine
 echo '127.0.0.1 localhost' >"$work/debian/etc/hosts"

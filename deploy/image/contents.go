@@ -45,12 +45,14 @@ func (o *options) plain() (v1.Config, [][]byte, error) {
 	weed, weedErr := os.ReadFile(o.binary)
 	authorities, authoritiesErr := os.ReadFile(o.certificates)
 	license, licenseErr := os.ReadFile(o.license)
+	notices, noticesErr := os.ReadFile(o.notices)
 	layer, err := o.layer(append(dataDir("data/"), passwd("/"),
 		file{name: "tmp/", mode: 0o1777},
 		file{name: "etc/group", mode: 0o644, data: fmt.Appendf(nil, "root:x:0:\nweed:x:%d:\n", user)},
 		file{name: "etc/ssl/certs/ca-certificates.crt", mode: 0o644, data: authorities},
 		file{name: "usr/bin/weed", mode: 0o755, data: weed},
 		file{name: "usr/share/doc/weed/copyright", mode: 0o644, data: license},
+		file{name: "usr/share/doc/weed/THIRD-PARTY-NOTICES.txt", mode: 0o644, data: notices},
 	))
 	return v1.Config{
 		User:       fmt.Sprint(user),
@@ -64,7 +66,7 @@ func (o *options) plain() (v1.Config, [][]byte, error) {
 		Env:          []string{"PATH=/usr/bin", "container=oci"},
 		ExposedPorts: map[string]struct{}{"8333/tcp": {}, "8888/tcp": {}, "9333/tcp": {}},
 		Labels:       map[string]string{"org.opencontainers.image.version": o.version, licenses: "Apache-2.0"},
-	}, [][]byte{layer}, errors.Join(weedErr, authoritiesErr, licenseErr, err)
+	}, [][]byte{layer}, errors.Join(weedErr, authoritiesErr, licenseErr, noticesErr, err)
 }
 
 const licenses = "org.opencontainers.image.licenses"

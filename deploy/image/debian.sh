@@ -23,8 +23,22 @@ for deb in "$work"/archives/*.deb; do
 	[[ $name != dpkg ]] || continue # grep needs it only for its installation
 	dpkg-deb --fsys-tarfile "$deb" | tar -C "$root" -x --keep-directory-symlink --no-same-{owner,permissions} \
 		--exclude=./usr/share/{man,info,locale,lintian} --exclude=gconv
-	dpkg-deb -f "$deb" >"$root/var/lib/dpkg/status.d/$name" # for scanners, and for those who want the source
+	dpkg-deb -f "$deb" >"$root/var/lib/dpkg/status.d/$name" # for scanners
+	# Built-Using names the source packages whose code is linked in statically, as "NAME (= VERSION), ...".
+	# shellcheck disable=SC2016 # for dpkg-deb
+	dpkg-deb --show --showformat='${source:Package} (= ${source:Version}), ${Built-Using}\n' "$deb" >>"$work/sources"
 done
+{
+	cat <<'END'
+This image contains unmodified programs and libraries of Debian 12 (bookworm). Their manuals and translations were left out.
+The licence of each package is in /usr/share/doc/PACKAGE/copyright, and the common licence texts are in /usr/share/common-licenses.
+
+Below are the source packages of exactly these versions. Each page has the upstream source, and Debian's patches and build scripts.
+While a version is current, "apt-get source NAME=VERSION" on Debian 12 downloads it too.
+
+END
+	tr , '\n' <"$work/sources" | sed -nE 's|^ *(\S+) \(= (\S+)\)$|\1 \2 https://snapshot.debian.org/package/\1/\2/|p' | LC_ALL=C sort -u
+} >"$root/usr/share/doc/SOURCES.txt"
 find "$root/usr/share/doc" -mindepth 2 ! -type d ! -name copyright -delete
 # sh is bash in MinIO's image, too. Unlike dash, it expands {a,b}, and becomes the last command of "a && b", which then gets the signals.
 ln -s bash "$root/usr/bin/sh"

@@ -25,8 +25,8 @@ import (
 )
 
 type options struct {
-	binary, certificates, license, debian, arch, version, out string
-	made                                                      time.Time
+	binary, certificates, license, notices, debian, arch, version, out string
+	made                                                               time.Time
 }
 
 func main() {
@@ -35,6 +35,7 @@ func main() {
 	flag.StringVar(&o.binary, "binary", "", "the weed `file`, linked statically")
 	flag.StringVar(&o.certificates, "certificates", "/etc/ssl/certs/ca-certificates.crt", "a PEM `file` of the authorities that weed trusts as a client")
 	flag.StringVar(&o.license, "license", "LICENSE", "the `file` with weed's licence")
+	flag.StringVar(&o.notices, "notices", "", "the `file` that tools/notices has written")
 	flag.StringVar(&o.debian, "debian", "", "pack the compat image, on the layer in this `file` of debian.sh")
 	flag.StringVar(&o.arch, "arch", "", "the architecture, in Go's words")
 	flag.StringVar(&o.version, "version", "", "the version, which is the tag")

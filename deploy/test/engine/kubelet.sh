@@ -17,7 +17,7 @@ publish_names() {
 
 # load_binary TAG FILE gives the node the plain image with another program.
 load_binary() {
-	HOME=$real_home go -C "$source/deploy/image" run -buildvcs=false . -license="$source/LICENSE" -binary="$2" -arch="$arch" -version="$1" -out="$rig/image.tar"
+	HOME=$real_home go -C "$source/deploy/image" run -buildvcs=false . -license="$source/LICENSE" -notices=/dev/null -binary="$2" -arch="$arch" -version="$1" -out="$rig/image.tar"
 	ctr images import "$rig/image.tar" >/dev/null
 }
 
