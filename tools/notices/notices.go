@@ -20,7 +20,7 @@ const (
 
 	preface = `Third-party software in weed
 
-The weed binary contains the components below. Each is listed with its version, the address of its unmodified source code, and its
+The weed binary contains the components below. Each is listed with its version, the way to get its unmodified source code, and its
 licences and notices. weed's own code, including the pages, styles and scripts of its web interfaces, is under the Apache License 2.0.
 
 The container images also contain /etc/ssl/certs/ca-certificates.crt. That is Mozilla's list of root certificates as Debian ships it,
@@ -57,9 +57,7 @@ func componentOf(p *goPackage) *component {
 		return c
 	}
 	m := cmp.Or(p.Module.Replace, p.Module)
-	// The module proxy writes a capital letter as "!" and the small letter.
-	escaped := strings.ToLower(regexp.MustCompile(`[A-Z]`).ReplaceAllString(m.Path+"/@v/"+m.Version, "!$0"))
-	c.name, c.version, c.source, c.root = m.Path, m.Version, "https://proxy.golang.org/"+escaped+".zip", m.Dir
+	c.name, c.version, c.source, c.root = m.Path, m.Version, "go mod download -json "+m.Path+"@"+m.Version, m.Dir
 	return c
 }
 

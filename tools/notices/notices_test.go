@@ -86,7 +86,7 @@ func TestCollect(t *testing.T) {
 		for _, match := range regexp.MustCompile(`--- (.+) ---\n\ntext\n`).FindAllStringSubmatch(string(text), -1) {
 			files = append(files, match[1])
 		}
-		if err != nil || strings.Join(files, " ") != c.want || !strings.Contains(string(text), "/example.com/!m/@v/v1.0.0.zip") {
+		if err != nil || strings.Join(files, " ") != c.want || !strings.Contains(string(text), "example.com/M@v1.0.0") {
 			t.Errorf("%s: %v, want %s:\n%s", name, err, c.want, text)
 		}
 	}
