@@ -38,6 +38,8 @@ type Records struct {
 	Clock TrustedTime `json:"clock,omitzero"`
 	// Inherited is the store that the masters have taken over, if they have.
 	Inherited clusterid.Line `json:"inherited,omitempty"`
+	// Accepted says that the leader runs with -acceptStore for that store, so a point of that store may be restored beside its volumes.
+	Accepted bool `json:"accepted,omitempty"`
 	// Restoring says that a restore into this cluster is not finished. No point has that.
 	Restoring bool `json:"restoring,omitempty"`
 }

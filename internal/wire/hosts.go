@@ -12,4 +12,12 @@ type HostTrouble struct {
 	// MemoryBytes is the limit of the whole server if that is less than NeededBytes.
 	MemoryBytes uint64 `json:"memoryBytes,omitempty"`
 	NeededBytes uint64 `json:"neededBytes,omitempty"`
+	// Certificates have expired, or will soon. Releases up to 0.8.0 send none.
+	Certificates []DueCertificate `json:"certificates,omitempty"`
+}
+
+// A DueCertificate is a TLS certificate that a process has loaded, and that needs a renewal.
+type DueCertificate struct {
+	File     string `json:"file"`
+	NotAfter int64  `json:"notAfter"` // Unix seconds
 }

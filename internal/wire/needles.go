@@ -1,10 +1,17 @@
 package wire
 
-// PathVolumeNeedles lists the live needles of a copy in the order of its log: GET ?volumeId=&offset=&generation=&verify=&pair=
+// PathVolumeNeedles lists the live needles of a copy in the order of its log: GET ?volumeId=&offset=&generation=&verify=&pair=&limit=
 // -> NeedlePage. offset is the Next of the page before, none for the first one; generation its Generation: 409 if the log is
 // of another one. With verify=true the data of each is read and compared with its checksum, at the rate of scrubs. With
 // pair=Name each needle tells Pair and AppendedAt. 503 while the copy can't be sure that it has what the others have.
+// limit lowers the number of needles in a page. Releases up to 0.8.0 ignore it.
 const PathVolumeNeedles = "/internal/volume/needles"
+
+// Each chunk of a file or an object has the pair ChunkOwnerPair. Its value is the ID of the metadata store, with ObjectChunkSuffix for an object.
+const (
+	ChunkOwnerPair    = "Filer"
+	ObjectChunkSuffix = "-s3"
+)
 
 // NeedlePage is a part of the list of a volume's live needles.
 type NeedlePage struct {

@@ -45,6 +45,8 @@ type StoreReport struct {
 	Restoring bool `json:"restoring,omitempty"`
 	// SiteTrouble is the first problem that site.status reports; "" if there is none.
 	SiteTrouble string `json:"siteTrouble,omitempty"`
+	// Risk is the first property of the store's database that can lose acknowledged changes; "" if there is none. Releases up to 0.8.0 don't send it.
+	Risk string `json:"risk,omitempty"`
 	// Applies asks whether the server may start: the store was empty when the server opened it, and no master has accepted it since.
 	Applies bool `json:"applies,omitempty"`
 	// Joined says that a master has accepted the store before.
@@ -183,17 +185,19 @@ type StoreWarning struct {
 
 // The kinds of a StoreWarning.
 const (
-	StoreMissing     = "missing"    // no server uses a known store, while another store is in use
-	StoreDifferent   = "different"  // servers use different stores
-	StoreShared      = "shared"     // servers of another cluster use a store
-	StoreDegraded    = "degraded"   // a copy of the names is missing, damaged or behind
-	StoreSiteTrouble = "site"       // a link with another site has a problem
-	StoreLostFiles   = "lost_files" // the last check has found files or objects without their data
-	StoreUnverified  = "unverified" // columns have skipped keys, and a store has not been verified since
-	StoreUnchecked   = "unchecked"  // see StoreReport.Unchecked
-	StoreLeaked      = "leaked"     // columns keep fragments that no row of a store needs
-	StoreRestoring   = "restoring"  // a restore into a store is not finished
-	StoreOneCopy     = "one_copy"   // names have one copy, and blobs have more
+	StoreMissing       = "missing"        // no server uses a known store, while another store is in use
+	StoreDifferent     = "different"      // servers use different stores
+	StoreShared        = "shared"         // servers of another cluster use a store
+	StoreDegraded      = "degraded"       // a copy of the names is missing, damaged or behind
+	StoreSiteTrouble   = "site"           // a link with another site has a problem
+	StoreLostFiles     = "lost_files"     // the last check has found files or objects without their data
+	StoreUnverified    = "unverified"     // columns have skipped keys, and a store has not been verified since
+	StoreUnchecked     = "unchecked"      // see StoreReport.Unchecked
+	StoreLeaked        = "leaked"         // columns keep fragments that no row of a store needs
+	StoreRestoring     = "restoring"      // a restore into a store is not finished
+	StoreUnknownChunks = "unknown_chunks" // volumes hold chunks of a store of which the masters have no record
+	StoreAtRisk        = "at_risk"        // see StoreReport.Risk
+	StoreOneCopy       = "one_copy"       // names have one copy, and blobs have more
 
 	// The masters refuse Server, which belongs to another store. Subject is the id of that store, and Store the id of the masters' store.
 	StoreStrangeVolumes  = "strange_volumes"  // a volume server

@@ -24,7 +24,7 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 	if o != nil {
 		all = slices.Concat(all, OfServers(masters, o, now), ofUnready(o), ofUnreached(o), ofFailures(o), ofVolumes(o), OfSharedDevices(o), ofSpace(o), ofCopies(o),
 			ofForecast(o), ofSurvive(o), ofOutgrown(o), ofMetadataSpace(o), ofWork(o), ofScrubs(o), ofStores(o), ofBackup(o.Backup, now), ofClock(o, now),
-			ofHosts(o), ofShortfall(o))
+			ofHosts(o), ofCertificates(o, now), ofShortfall(o))
 		if o.LostGateway != "" {
 			all = append(all, New(NoGateway, Fields{"address": o.LostGateway}))
 		}
@@ -151,17 +151,19 @@ func ofCopies(o *wire.Overview) (all []Problem) {
 }
 
 var storeKinds = map[string]Kind{
-	wire.StoreMissing:     MetadataMissing,
-	wire.StoreDifferent:   MetadataDifferent,
-	wire.StoreShared:      MetadataShared,
-	wire.StoreDegraded:    MetadataDegraded,
-	wire.StoreSiteTrouble: MirrorTrouble,
-	wire.StoreOneCopy:     MetadataOneCopy,
-	wire.StoreUnchecked:   MetadataUnchecked,
-	wire.StoreUnverified:  StripesUnverified,
-	wire.StoreLeaked:      PiecesLeaked,
-	wire.StoreRestoring:   RestoreUnfinished,
-	wire.StoreLostFiles:   FilesLost,
+	wire.StoreMissing:       MetadataMissing,
+	wire.StoreDifferent:     MetadataDifferent,
+	wire.StoreShared:        MetadataShared,
+	wire.StoreDegraded:      MetadataDegraded,
+	wire.StoreSiteTrouble:   MirrorTrouble,
+	wire.StoreUnknownChunks: ChunksWithoutMetadata,
+	wire.StoreAtRisk:        DatabaseUnsafe,
+	wire.StoreOneCopy:       MetadataOneCopy,
+	wire.StoreUnchecked:     MetadataUnchecked,
+	wire.StoreUnverified:    StripesUnverified,
+	wire.StoreLeaked:        PiecesLeaked,
+	wire.StoreRestoring:     RestoreUnfinished,
+	wire.StoreLostFiles:     FilesLost,
 
 	wire.StoreStrangeVolumes:  StrangeVolumes,
 	wire.StoreStrangeMetadata: StrangeMetadata,

@@ -1,5 +1,7 @@
 package problems
 
+const certificateReload = "The server reloads the certificates of its ports automatically. Those for a database need a restart."
+
 // table has a row for each kind, the gravest first. All errors come before the warnings.
 // After a change, "go test -update" here rewrites docs/reference/problems.md and testdata/kinds.txt.
 var table = []row{
@@ -65,6 +67,11 @@ var table = []row{
 		then:    "Its files and objects can't be read. Start its server, or restore the store from a backup.",
 		details: []string{"If it is gone permanently, run store.forget {store} in weed shell."},
 		command: "weed shell -c store.list"},
+	{kind: ChunksWithoutMetadata, weight: Error,
+		what:    "The volumes hold chunks of files or objects whose metadata is missing, or whose filer is not running.",
+		then:    "Store nothing, and restore a backup with weed restore -master. Without a backup, run store.forget {store} in weed shell.",
+		details: []string{"The chunks belong to the metadata store {subject}.", "If that store still exists, only start its filer or gateway."},
+		command: "weed help restore"},
 	{kind: DiskDamaged, weight: Error,
 		what:    "The disk of {dir} on {server} has damage in {volumes}.",
 		then:    "A deep check lists what is lost, and says how to repair the rest.",
@@ -87,9 +94,11 @@ var table = []row{
 		details: []string{"If this store is a trial, move it to other ports.",
 			"If that server has -acceptStore already, its log names the server that still uses the metadata."}},
 	{kind: StoreUnaccepted, weight: Error,
-		what:    "{server} belongs to the store {subject}, and this is the new store {store}.",
-		then:    "To take that store over, store nothing here, and restart weed server with -acceptStore={subject}.",
-		details: []string{"That is right only if its masters are lost. Otherwise move this store to other ports."}},
+		what: "{server} belongs to the store {subject}, and this is the new store {store}.",
+		then: "If its metadata is lost too, restore a backup first. To keep its volumes, restart weed server with -acceptStore={subject}.",
+		details: []string{"The flag alone brings back no bucket or file, but weed restore -master still works afterwards. Store nothing here until then.",
+			"All that is right only if its masters are lost. Otherwise move this store to other ports."},
+		command: "weed help restore"},
 
 	// Requests fail.
 	{kind: ServersAwaited, weight: Error, unsafe: true,
@@ -118,6 +127,10 @@ var table = []row{
 		what:    "The {role} {address} has just failed {requests} ({operation}).",
 		then:    "{Reason}",
 		details: []string{"Failed requests: {places}.", "This ends 30 seconds after the last failure."}},
+	{kind: CertificateExpired, weight: Error,
+		what:    "The TLS certificate {file} on {host} has expired on {date}.",
+		then:    "Connections that verify it fail. Put a renewed certificate into that file.",
+		details: []string{certificateReload}},
 
 	// Data is in danger.
 	{kind: Exposed, weight: Error,
@@ -247,7 +260,7 @@ var table = []row{
 		then:    "Each server sees only the files and objects of its own store.",
 		details: []string{"If clients are to see the same everywhere, give all servers one store."}},
 	{kind: MetadataUnchecked, weight: Warning,
-		what:    "Files and objects may lack their data, after a restore or a replacement of the masters.",
+		what:    "Files and objects may lack their data, after a restore, a database failover or a replacement of the masters.",
 		then:    "The store checks that by itself. The command does it now, and names what is lost.",
 		details: []string{"This metadata store has not been checked since: {subject}."},
 		command: "weed check"},
@@ -256,6 +269,9 @@ var table = []row{
 		then:    "They are usually left from uploads or deletions. A running gateway checks that by itself.",
 		details: []string{"This metadata store has not been checked since: {subject}."},
 		command: "weed check"},
+	{kind: DatabaseUnsafe, weight: Warning,
+		what: "The metadata database puts files and objects at risk.",
+		then: "{Subject}"},
 	{kind: MetadataOneCopy, weight: Warning,
 		what:    "Blobs have several copies, but the metadata of files and objects has only one: {subject}.",
 		then:    "If that disk is lost, all files and objects are lost. Keep the metadata on several machines.",
@@ -336,6 +352,10 @@ var table = []row{
 		what:    "Large objects are written as copies for now, which is slower.",
 		then:    "Bring back, replace or add disks. The copies are erasure-coded later.",
 		details: []string{"The leader reports: {reason}."}},
+	{kind: CertificateExpires, weight: Warning,
+		what:    "The TLS certificate {file} on {host} expires on {date}.",
+		then:    "Put a renewed certificate into that file.",
+		details: []string{certificateReload}},
 	{kind: SecretOpen, weight: Warning,
 		what:    "All users of {host} can read the secret in {file}.",
 		then:    "Its disk has fixed modes. Mount all such disks with umask=077, or SMB with file_mode=0600.",

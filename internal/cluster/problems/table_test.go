@@ -59,33 +59,42 @@ func withStranger(kind string) func(*store) {
 	}
 }
 
+// withCertificate has two processes report the same certificate.
+func withCertificate(left time.Duration) func(*store) {
+	report := wire.HostTrouble{Host: "a", Certificates: []wire.DueCertificate{{File: "/etc/weed/tls.crt", NotAfter: testTime.Add(left).Unix()}}}
+	return func(s *store) { s.Hosts = []wire.HostTrouble{report, report} }
+}
+
 func withNote(kind Kind) func(*store) {
 	return func(s *store) { s.noted = []Problem{New(kind, Fields{"reason": "no response"})} }
 }
 
 // faults has a fault for each kind, after which that kind is the first finding.
 var faults = map[Kind]func(*store){
-	NoLeader:          func(s *store) { s.Leader = "" },
-	NoLeaderOnDisks:   func(s *store) { s.Leader, s.Members[0].Machine = "", "nas" },
-	VolumesUnreadable: withTrouble(wire.TroubleAway, 0, 41),
-	StripesUnreadable: withTrouble(wire.TroubleStripesLost, 0, 2),
-	ColumnsMissing:    withTrouble(wire.TroubleColumnMissing, 0, 2),
-	WritesUnstriped:   func(s *store) { s.Unstriped = "a disk is missing" },
-	VolumesUnsynced:   withTrouble(wire.TroubleUnsynced, 0, 2),
-	VolumesLackWrites: withTrouble(wire.TroubleLacksWrites, 0, 1),
-	VolumesOlder:      withTrouble(wire.TroubleOlder, 0, 1),
-	WritesUnknown:     withTrouble(wire.TroubleUnknownWrites, 0, 1),
-	VolumesLostEnd:    withTrouble(wire.TroubleLostEnd, wire.ReadOnlyLostEnd, 1),
-	RestoreUnfinished: withWarning(wire.StoreRestoring, ""),
-	FilesLost:         withWarning(wire.StoreLostFiles, "2 files and objects"),
-	MetadataMissing:   withWarning(wire.StoreMissing, "7f (/data/filer)"),
-	DiskDamaged:       withDisk(wire.Disk{Damaged: 1}),
-	MetadataShared:    withWarning(wire.StoreShared, "7f (redis)"),
-	StrangeVolumes:    withStranger(wire.StoreStrangeVolumes),
-	StrangeMetadata:   withStranger(wire.StoreStrangeMetadata),
-	StoreUnaccepted:   withStranger(wire.StoreUnaccepted),
-	ServersAwaited:    func(s *store) { s.Awaits = "start d:8080" },
-	NoVolumeServer:    func(s *store) { s.Servers = nil },
+	NoLeader:              func(s *store) { s.Leader = "" },
+	NoLeaderOnDisks:       func(s *store) { s.Leader, s.Members[0].Machine = "", "nas" },
+	CertificateExpired:    withCertificate(-time.Hour),
+	CertificateExpires:    withCertificate(time.Hour),
+	VolumesUnreadable:     withTrouble(wire.TroubleAway, 0, 41),
+	StripesUnreadable:     withTrouble(wire.TroubleStripesLost, 0, 2),
+	ColumnsMissing:        withTrouble(wire.TroubleColumnMissing, 0, 2),
+	WritesUnstriped:       func(s *store) { s.Unstriped = "a disk is missing" },
+	VolumesUnsynced:       withTrouble(wire.TroubleUnsynced, 0, 2),
+	VolumesLackWrites:     withTrouble(wire.TroubleLacksWrites, 0, 1),
+	VolumesOlder:          withTrouble(wire.TroubleOlder, 0, 1),
+	WritesUnknown:         withTrouble(wire.TroubleUnknownWrites, 0, 1),
+	VolumesLostEnd:        withTrouble(wire.TroubleLostEnd, wire.ReadOnlyLostEnd, 1),
+	RestoreUnfinished:     withWarning(wire.StoreRestoring, ""),
+	FilesLost:             withWarning(wire.StoreLostFiles, "2 files and objects"),
+	MetadataMissing:       withWarning(wire.StoreMissing, "7f (/data/filer)"),
+	ChunksWithoutMetadata: withWarning(wire.StoreUnknownChunks, "5f0c2a9e41d7b386"),
+	DiskDamaged:           withDisk(wire.Disk{Damaged: 1}),
+	MetadataShared:        withWarning(wire.StoreShared, "7f (redis)"),
+	StrangeVolumes:        withStranger(wire.StoreStrangeVolumes),
+	StrangeMetadata:       withStranger(wire.StoreStrangeMetadata),
+	StoreUnaccepted:       withStranger(wire.StoreUnaccepted),
+	ServersAwaited:        func(s *store) { s.Awaits = "start d:8080" },
+	NoVolumeServer:        func(s *store) { s.Servers = nil },
 	ServerUnready: func(s *store) {
 		s.Servers[0] = wire.ServerOverview{Role: wire.RoleFiler, Address: "a:8888", Unready: "no database"}
 	},
@@ -130,6 +139,7 @@ var faults = map[Kind]func(*store){
 	MetadataDifferent: withWarning(wire.StoreDifferent, "7f (/f1), 8a (/f2)"),
 	MetadataUnchecked: withWarning(wire.StoreUnchecked, "7f (/data/filer)"),
 	StripesUnverified: withWarning(wire.StoreUnverified, "7f (/data/filer)"),
+	DatabaseUnsafe:    withWarning(wire.StoreAtRisk, "PostgreSQL has fsync=off: a power failure can destroy the database. Set fsync=on"),
 	MetadataOneCopy:   withWarning(wire.StoreOneCopy, "7f (/data/filer)"),
 	MetadataOther:     withWarning("of_a_later_release", ""),
 	OneCopy:           func(s *store) { s.OneCopy = wire.Usage{Volumes: 7, Blobs: 1, Bytes: 900} },
