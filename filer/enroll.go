@@ -123,6 +123,8 @@ type storeReporter struct {
 	contact   contact
 	lacksMark bool // the store has new masters, and could not be marked as unchecked
 
+	database databaseState
+
 	expires  bool      // see wire.ClockReport
 	searched time.Time // when expires was found out
 
@@ -234,9 +236,10 @@ func (r *storeReporter) look(ctx context.Context) error {
 	r.lookAtRestore(ctx)
 	stripes := r.lookAtStripes(ctx)
 	r.report.BeforeStripes = stripes == nil && r.can.Census != nil && !s.Empty && !r.report.Restoring
+	r.lookAtDatabase(ctx)
 	mark, markErr := fsck.Unchecked(ctx, r.store)
 	if lost, _, err := fsck.LostFiles(ctx, r.store); err == nil && markErr == nil { // otherwise the last count stays
-		r.report.LostFiles, r.report.Stripes, r.report.Unchecked = lost, stripes, mark != 0 || r.lacksMark
+		r.report.LostFiles, r.report.Stripes, r.report.Unchecked = lost, stripes, mark != 0 || r.lacksMark || r.database.lacksMark
 	}
 	if reason, err := paused.Reason(ctx, r.store); err == nil {
 		r.report.Paused = reason != ""

@@ -12,6 +12,7 @@ import (
 
 	"weed/filer/objects"
 	"weed/internal/http/httpx"
+	"weed/internal/meta/confirm"
 	"weed/internal/security/auth"
 	"weed/s3/internal/mcadmin"
 	"weed/s3/request"
@@ -143,5 +144,9 @@ func (c *exchange) answerAdminCall(call *mcadmin.Call) (_ mcadmin.Response, err 
 	c.span.Checked()
 	ctx, cancel := context.WithTimeout(c.Ctx, accountCallTimeout)
 	defer cancel()
-	return c.server.admin.Serve(ctx, call)
+	response, err := c.server.admin.Serve(ctx, call)
+	if err != nil {
+		return none, err
+	}
+	return response, confirm.Wait(ctx)
 }

@@ -1,6 +1,7 @@
 package s3
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 	"strings"
@@ -13,10 +14,12 @@ import (
 	"weed/internal/cluster/live"
 	"weed/internal/cluster/trace"
 	"weed/internal/http/httpx"
+	"weed/internal/meta/confirm"
 	"weed/s3/internal/call"
 	"weed/s3/internal/reply"
 	"weed/s3/internal/rights"
 	"weed/s3/request"
+	"weed/s3/s3err"
 )
 
 // An exchange is a request on its way through the gateway, with its response. A handler gets only the call.Request.
@@ -53,7 +56,7 @@ func (s *Server) handle(ctx *fasthttp.RequestCtx) {
 		c.serveAccountCall()
 		return
 	}
-	c.finish(c.serve())
+	c.finish(c.confirmOutcome(c.serve()))
 }
 
 // expect tells a client that waits with its body whether to send it, and answers the request if not. handle checks everything again.
@@ -68,7 +71,7 @@ func (s *Server) expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 		err = op.Check(&c.Request)
 	}
 	if err != nil {
-		c.finish(err)
+		c.finish(c.confirmOutcome(err))
 	}
 	return err == nil
 }
@@ -77,10 +80,21 @@ func (s *Server) newExchange(ctx *fasthttp.RequestCtx) *exchange {
 	c := exchanges.Get().(*exchange)
 	c.id, c.span = httpx.Trace(ctx), httpx.Span(ctx)
 	c.server, c.http, c.Ctx, c.Now, c.Client = s, ctx, trace.With(c.span.With(s.life), c.id), s.now(), httpx.ClientOf(ctx)
+	if confirm.Mutates(c.method()) {
+		c.Ctx = confirm.Track(c.Ctx)
+	}
 	c.Clock = s.buckets.Clock()
 	c.TLS = httpx.ClientTLS(ctx)
 	c.Rights, c.Reply, c.Document.Parsers = rights.New(c.Ctx, &c.Attempt, s.buckets), reply.To(ctx, c), s.parsers
 	return c
+}
+
+// confirmOutcome returns the outcome of a request once no failover of the database can make that outcome untrue.
+func (c *exchange) confirmOutcome(outcome error) error {
+	if c.Reply.Pending() || outcome != nil && !confirm.Acknowledges(s3err.From(reply.S3Error(outcome)).Code.Status()) {
+		return outcome
+	}
+	return cmp.Or(confirm.Wait(c.Ctx), outcome)
 }
 
 // finish completes the response. err is what the client gets, or nil.

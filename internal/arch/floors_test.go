@@ -39,8 +39,9 @@ var floors = []floor{
 	{packages: "shell", may: []string{"client/...", "internal/...", "s3/access", "s3/keyring", "s3/request", "s3/signature", "s3/xmlbody"}},
 	// The key-value layer: engines and rules meet only in package kv. Tests of an engine may drive it with the rules.
 	{packages: "internal/meta/badsector", may: []string{"internal/disk/vfs"}},
+	{packages: "internal/meta/confirm"},
 	{packages: "internal/meta/kv", may: []string{"filer/store"}},
-	{packages: "internal/meta/kv/...", may: []string{"internal/meta/badsector", "internal/meta/kv", "internal/meta/format", "internal/disk", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
+	{packages: "internal/meta/kv/...", may: []string{"internal/meta/badsector", "internal/meta/confirm", "internal/meta/kv", "internal/meta/format", "internal/disk", "internal/disk/vfs", "internal/disk/reserve", "internal/task/pause", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/meta/kvstore", may: []string{"internal/meta/fence", "internal/meta/kv", "internal/meta/kv/raw", "filer/store"}},
 	{packages: "internal/meta/pgstore", may: []string{"internal/meta/kv/...", "internal/meta/kvstore", "internal/meta/format", "filer/store"}, tests: []string{"filer/store/storetest", "filer/objects/..."}},
 	{packages: "internal/bucket/sse", may: []string{"filer/store", "internal/task/pause", "internal/task/retry", "internal/security/secret"}, tests: []string{"filer/store/storetest/..."}},

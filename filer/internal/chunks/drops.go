@@ -11,6 +11,7 @@ import (
 	"weed/client"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/meta/confirm"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/task/outage"
 	"weed/internal/task/pause"
@@ -108,7 +109,7 @@ func (d *dropper) run(ctx context.Context) {
 func (d *dropper) pass(ctx context.Context) (left int, err error) {
 	d.passes++
 	for after, more := "", true; more; {
-		b, err := d.gather(ctx, after)
+		b, err := d.gatherConfirmed(ctx, after)
 		if err != nil {
 			return left, err
 		}
@@ -125,6 +126,16 @@ func (d *dropper) pass(ctx context.Context) (left int, err error) {
 	// Another filer has confirmed the missing chunks that this pass has not met. They must not fill the map.
 	maps.DeleteFunc(d.missing, func(_ blob.FileID, m missing) bool { return m.pass != d.passes })
 	return left, nil
+}
+
+// gatherConfirmed is gather for deletions that no failover of the database can take back. Otherwise a row could return without its chunks.
+func (d *dropper) gatherConfirmed(ctx context.Context, after string) (backlog, error) {
+	ctx = confirm.Track(ctx)
+	b, err := d.gather(ctx, after)
+	if err == nil && len(b.chunks) > 0 {
+		err = confirm.Wait(ctx)
+	}
+	return b, err
 }
 
 // notHeld returns the first drops of a list, as far as no backup needs their chunks. A lease that begins later holds only later drops.

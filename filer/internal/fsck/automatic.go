@@ -29,7 +29,7 @@ func (c *Checker) VerifyWhenDue(ctx context.Context, every time.Duration) {
 		var reason string
 		switch {
 		case rechecks.isDue(ctx, c.Store):
-			reason = "it was restored from an incomplete point, or has new masters"
+			reason = "it was restored from an incomplete point, has new masters, or its database has failed over"
 		case owesJudgement(ctx, c.Store):
 			reason = "a repair has met incomplete stripes"
 		default:

@@ -20,6 +20,7 @@ import (
 	"weed/internal/http/field"
 	"weed/internal/http/httpx"
 	"weed/internal/http/unserved"
+	"weed/internal/meta/confirm"
 )
 
 const mimeJSON = "application/json"
@@ -46,6 +47,9 @@ type call struct {
 func newCall(ctx context.Context, req *fasthttp.RequestCtx) *call {
 	span := httpx.Span(req)
 	r := &call{http: req, span: span, ctx: trace.With(span.With(ctx), httpx.Trace(req)), method: methodOf(req.Method())}
+	if confirm.Mutates(r.method) {
+		r.ctx = confirm.Track(r.ctx)
+	}
 	path, query, _ := strings.Cut(string(req.Request.Header.RequestURI()), "?")
 	if _, rest, full := strings.Cut(path, "://"); full && path[0] != '/' { // absolute form, as sent to proxies
 		_, path, _ = strings.Cut(rest, "/")

@@ -11,6 +11,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/http/httpx"
+	"weed/internal/meta/confirm"
 	"weed/internal/security/auth"
 	"weed/internal/wire"
 )
@@ -31,8 +32,21 @@ func (a *Server) Serve(ctx context.Context, ln net.Listener) error {
 func (a *Server) Handle(ctx *fasthttp.RequestCtx) {
 	r := newCall(a.Life, ctx)
 	a.route(r)
+	a.confirmOutcome(r)
 	a.noteSuccess(r)
 	a.metrics.count(r.method, ctx.Response.StatusCode())
+}
+
+// confirmOutcome replaces a response that a failover of the database could make untrue. A streamed response reports its outcome later.
+func (a *Server) confirmOutcome(r *call) {
+	response := &r.http.Response
+	if !confirm.Acknowledges(response.StatusCode()) || response.IsBodyStream() {
+		return
+	}
+	if err := confirm.Wait(r.ctx); err != nil {
+		response.Reset()
+		a.fail(r, err)
+	}
 }
 
 // Expect handles Expect: 100-continue. It returns true if the client may send the body. Otherwise it has set the response.
@@ -41,6 +55,7 @@ func (a *Server) Expect(ctx *fasthttp.RequestCtx) (wanted bool) {
 	r.expectsContinue = true
 	a.route(r)
 	if !r.wanted {
+		a.confirmOutcome(r)
 		a.metrics.count(r.method, ctx.Response.StatusCode())
 	}
 	return r.wanted

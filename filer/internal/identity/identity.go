@@ -42,6 +42,7 @@ type Identity struct {
 	handover handover // in the store, at the last Look
 	taking   taking
 	heir     string // that NoteHeir has dealt with
+	timeline string // that NoteTimeline has dealt with
 }
 
 // New returns an Identity that has not read the store yet.
@@ -61,7 +62,7 @@ func (i *Identity) Look(ctx context.Context) (_ Status, err error) {
 		return Status{}, err
 	}
 	if id != i.status.ID {
-		i.status, i.own, i.heir = Status{ID: id, Empty: true}, clusterid.ID{}, ""
+		i.status, i.own, i.heir, i.timeline = Status{ID: id, Empty: true}, clusterid.ID{}, "", ""
 	}
 	if i.status.Empty {
 		has, err := hasNames(ctx, i.store)

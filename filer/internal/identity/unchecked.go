@@ -3,13 +3,17 @@ package identity
 import (
 	"context"
 	"errors"
+	"strconv"
 
 	"weed/filer/store"
 	"weed/internal/meta/kv/raw"
 )
 
-// heirSetting has the wire.StoreVerdict.Heir that has last caused a check.
-const heirSetting = "heir"
+// Each of these settings has the value that has last caused a check.
+const (
+	heirSetting     = "heir"     // wire.StoreVerdict.Heir
+	timelineSetting = "timeline" // of the database, in decimal; missing for the first timeline
+)
 
 // markUnchecked asks for a check of the metadata. It also rewrites a mark that is there, because a running check has begun too early.
 func (i *Identity) markUnchecked(ctx context.Context, mark string) error {
@@ -25,21 +29,38 @@ func (i *Identity) markUnchecked(ctx context.Context, mark string) error {
 
 // NoteHeir asks for one check after the masters have lost records. heir is wire.StoreVerdict.Heir. It follows a Look.
 func (i *Identity) NoteHeir(ctx context.Context, heir string) error {
-	if heir == "" || heir == i.heir {
+	if heir == "" {
+		return nil
+	}
+	return i.checkOnChange(ctx, heirSetting, heir, &i.heir)
+}
+
+// NoteTimeline asks for one check after each failover of the database, which may bring back entries whose chunks are deleted. It follows a Look.
+func (i *Identity) NoteTimeline(ctx context.Context, timeline int64) error {
+	if timeline == 1 { // no failover leads here
+		return nil
+	}
+	return i.checkOnChange(ctx, timelineSetting, strconv.FormatInt(timeline, 10), &i.timeline)
+}
+
+// checkOnChange marks the store as unchecked if a setting differs from value, and then updates the setting. handled caches the last value
+// for which that was done.
+func (i *Identity) checkOnChange(ctx context.Context, setting, value string, handled *string) error {
+	if value == *handled {
 		return nil
 	}
 	if i.status.Empty { // it names no chunk, and a restore needs it without these settings
-		i.heir = heir
+		*handled = value
 		return nil
 	}
-	known, version, err := i.store.Setting(ctx, heirSetting)
-	if err == nil && string(known) != heir {
+	known, version, err := i.store.Setting(ctx, setting)
+	if err == nil && string(known) != value {
 		if err = i.markUnchecked(ctx, raw.UncheckedKeys); err == nil {
-			_, err = i.store.SetSetting(ctx, heirSetting, version, []byte(heir))
+			_, err = i.store.SetSetting(ctx, setting, version, []byte(value))
 		}
 	}
 	if err == nil {
-		i.heir = heir
+		*handled = value
 	} else if errors.Is(err, store.ErrConflict) { // another server was faster, as the next call finds
 		return nil
 	}

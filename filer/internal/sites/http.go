@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"weed/internal/meta/confirm"
 	"weed/internal/security/endpoint"
 	"weed/internal/task/pace"
 	"weed/internal/text/unpack"
@@ -61,7 +62,12 @@ func (s *Service) Answer(ctx context.Context, keyID string, body io.Reader) (res
 		return nil, "", ErrUnknown
 	default:
 		defer release()
-		a = s.serve(ctx, r, from, &c, plain)
+		// Even a call that only reads makes the caller stop sending what this site seems to have.
+		tracked := confirm.Track(ctx)
+		a = s.serve(tracked, r, from, &c, plain)
+		if err := confirm.Wait(tracked); err != nil {
+			a = &answer{Failure: err.Error()}
+		}
 	}
 	if a.Failure == "" && !a.Stale { // the connection is reused only if the body is read to its end
 		_, _ = io.CopyN(io.Discard, body, frameBytes)

@@ -27,6 +27,15 @@ type Store struct {
 	Events     fence.Queues  // migrations of event queues
 	Census     format.Census // formats after the first
 	Metrics    interface{ Register(prometheus.Registerer) }
+	Database   Database
+}
+
+// Database is a store on a database server that its operator configures and fails over.
+type Database interface {
+	// Risks describes each property of the server that can lose acknowledged changes, with its remedy.
+	Risks(context.Context) ([]string, error)
+	// Timeline is 1 for a new database, and changes whenever the database may have lost its latest commits.
+	Timeline(context.Context) (int64, error)
 }
 
 // Of returns the capabilities of a store. It uses reflection, so callers keep the result.
@@ -47,6 +56,7 @@ func Of(s store.Store) (c Store) {
 		find(s, &c.Events)
 		find(s, &c.Census)
 		find(s, &c.Metrics)
+		find(s, &c.Database)
 	}
 	return c
 }

@@ -28,7 +28,11 @@ func Open(ctx context.Context, cfg pgkv.Config, opts store.Options) (*Store, err
 		return nil, err
 	}
 	if opts.Log != nil {
-		for _, warning := range engine.Warnings(ctx) {
+		warnings, err := engine.Risks(ctx)
+		if err != nil {
+			opts.Log.Warn("the settings of PostgreSQL could not be checked", "error", err)
+		}
+		for _, warning := range warnings {
 			opts.Log.Warn(warning)
 		}
 	}
@@ -39,6 +43,12 @@ func Open(ctx context.Context, cfg pgkv.Config, opts store.Options) (*Store, err
 func (s *Store) Outdated(ctx context.Context, to format.Number) ([]string, error) {
 	return s.Engine.Outdated(ctx, to)
 }
+
+// Risks implements capability.Database.
+func (s *Store) Risks(ctx context.Context) ([]string, error) { return s.Engine.Risks(ctx) }
+
+// Timeline implements capability.Database.
+func (s *Store) Timeline(ctx context.Context) (int64, error) { return s.Engine.Timeline(ctx) }
 
 // Register adds the store's metrics to a registry.
 func (s *Store) Register(r prometheus.Registerer) {

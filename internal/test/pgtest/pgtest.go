@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -237,6 +238,26 @@ func (s *Server) Standby(synchronous bool) *Server {
 	}
 	s.Await("SELECT count(*) > 0 FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = '" + state + "'")
 	return standby
+}
+
+// InterruptWaits ends each wait for a synchronous standby until stop is called, as a client's timeout or an administrator would.
+// The commits stay visible. function is pg_cancel_backend or pg_terminate_backend.
+func (s *Server) InterruptWaits(function string) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var interrupting sync.WaitGroup
+	interrupting.Go(func() {
+		poll := time.NewTicker(50 * time.Millisecond)
+		defer poll.Stop()
+		for ; ctx.Err() == nil; <-poll.C {
+			_ = s.query("postgres", "SELECT "+function+"(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") // the next round tries again
+		}
+	})
+	stop = func() {
+		cancel()
+		interrupting.Wait()
+	}
+	s.t.Cleanup(stop)
+	return stop
 }
 
 // Promote makes a standby the primary.

@@ -19,7 +19,8 @@ func (h internalRoutes) serveStoreReport(ctx *fasthttp.RequestCtx) {
 		return
 	}
 	r.Unsound = r.Unsound[:min(len(r.Unsound), wire.MaxUnsound)]
-	for _, text := range append([]string{r.ID, r.Location, r.Server, cmp.Or(r.Degraded, "sound"), cmp.Or(r.SiteTrouble, "none")}, r.Unsound...) {
+	for _, text := range append([]string{r.ID, r.Location, r.Server, cmp.Or(r.Degraded, "sound"), cmp.Or(r.SiteTrouble, "none"),
+		cmp.Or(r.Risk, "none")}, r.Unsound...) {
 		if !isShortLine(text) {
 			httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed report of a store: id, location and server must be short lines of text")
 			return

@@ -1,6 +1,7 @@
 package object
 
 import (
+	"context"
 	"net/http"
 	"slices"
 	"strconv"
@@ -8,6 +9,7 @@ import (
 	"sync"
 
 	"weed/filer/objects"
+	"weed/internal/meta/confirm"
 	"weed/s3/access"
 	"weed/s3/internal/arg"
 	"weed/s3/internal/call"
@@ -22,7 +24,7 @@ func (h *Handlers) deleteObject(c *call.Request) error {
 	if err := h.checkForce(c); err != nil {
 		return err
 	}
-	marker, err := h.remove(c, c.Key, arg.VersionID(c.Params), c.Get("if-match"))
+	marker, err := h.remove(c.Ctx, c, c.Key, arg.VersionID(c.Params), c.Get("if-match"))
 	if err != nil {
 		return err
 	}
@@ -54,8 +56,8 @@ func (h *Handlers) checkForce(c *call.Request) error {
 }
 
 // remove deletes an object or a version. It returns the delete marker that it has added or removed, or nil.
-func (h *Handlers) remove(c *call.Request, key, versionID, etags string) (marker *objects.Object, err error) {
-	done, err := h.Buckets.Versions().Delete(c.Ctx, c.Bucket, key, objects.DeleteOptions{VersionID: versionID, Check: ifMatch(c, etags, versionID),
+func (h *Handlers) remove(ctx context.Context, c *call.Request, key, versionID, etags string) (marker *objects.Object, err error) {
+	done, err := h.Buckets.Versions().Delete(ctx, c.Bucket, key, objects.DeleteOptions{VersionID: versionID, Check: ifMatch(c, etags, versionID),
 		Overrides: bypass(c, key), Owner: c.Who.Account,
 		MarkMissing: etags == ""}) // of several conditional deletions only one adds a marker
 	if done.Found != nil && done.Found.DeleteMarker {
@@ -118,5 +120,10 @@ func (h *Handlers) deleteOne(c *call.Request, doomed *xmlbody.Doomed) (marker *o
 	if err := request.CheckKey(doomed.Key); err != nil {
 		return nil, err
 	}
-	return h.remove(c, doomed.Key, doomed.VersionID, doomed.ETag)
+	// Each key has its own outcome. The commit for another key may reach a new primary, and then says nothing about this key.
+	ctx := confirm.Track(c.Ctx)
+	if marker, err = h.remove(ctx, c, doomed.Key, doomed.VersionID, doomed.ETag); err != nil {
+		return marker, err
+	}
+	return marker, confirm.Wait(ctx)
 }

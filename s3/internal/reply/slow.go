@@ -6,6 +6,8 @@ import (
 	"encoding/xml"
 	"io"
 	"time"
+
+	"weed/internal/meta/confirm"
 )
 
 // LateErrors takes the errors that come after the status 200 was sent.
@@ -29,7 +31,9 @@ func (w *Writer) Slowly(ctx context.Context, interval time.Duration, work func(c
 	a := &slowAnswer{late: w.late, cancel: cancel, done: make(chan struct{}), text: []byte(xml.Header), blanks: time.NewTicker(interval)}
 	go func() {
 		defer close(a.done)
-		a.document, a.err = work(ctx)
+		if a.document, a.err = work(ctx); a.err == nil {
+			a.err = confirm.Wait(ctx)
+		}
 	}()
 	waiting := a.blanks.C
 	if !w.http.Request.Header.IsHTTP11() { // HTTP/1.0 has no chunks for a body of unknown length

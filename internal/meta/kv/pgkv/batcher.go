@@ -1,7 +1,6 @@
 package pgkv
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +26,7 @@ type batcher struct {
 	stopped bool
 }
 
+// submit returns the outcome of the commit. If that is nil, u.err is the outcome of the update itself.
 func (b *batcher) submit(u *update) error {
 	u.done = make(chan struct{})
 	b.mu.Lock()
@@ -42,7 +42,7 @@ func (b *batcher) submit(u *update) error {
 	}
 	select {
 	case <-u.done:
-		return u.err
+		return u.commitErr
 	case <-u.ctx.Done():
 		return fmt.Errorf("%w: %w", store.ErrUnavailable, u.ctx.Err())
 	}
@@ -86,10 +86,10 @@ func (b *batcher) failWaiting(err error) {
 	b.waiting, b.stopped = nil, errors.Is(err, store.ErrClosed)
 }
 
-// finish reports the outcomes. If the commit has failed, an update's own error does not count: it may be due to a change that was lost.
+// finish reports the outcome of a commit.
 func finish(batch []*update, commit error) {
 	for _, u := range batch {
-		u.err = cmp.Or(commit, u.err)
+		u.commitErr = commit
 		close(u.done)
 	}
 }

@@ -26,8 +26,13 @@ type update struct {
 	ctx   context.Context
 	cost  kv.Cost
 	write func(kv.Txn) error
-	err   error         // of write
-	done  chan struct{} // closed when err is final; only for batches
+	err   error // of write
+
+	timeline int64 // session.timeline of the commit
+
+	// Only for batches.
+	commitErr error
+	done      chan struct{} // closed when all fields are final
 }
 
 // run commits updates together. If run succeeds, each update has its own outcome.
@@ -74,10 +79,26 @@ func attempt(s *session, updates []*update, alone bool) error {
 			u.err = t.apply(u.write)
 		}
 	}
-	if t.err != nil || !t.hasChanges() { // without changes, the outcomes are true for the moment of the snapshot
+	if t.err != nil {
 		return t.err
 	}
-	if !alone {
+	if err := t.commit(); err != nil {
+		return err
+	}
+	for _, u := range updates {
+		u.timeline = s.timeline
+	}
+	return nil
+}
+
+// commit makes the changes durable, together with everything that the transaction has read.
+func (t *txn) commit() error {
+	s := t.session
+	if !t.hasChanges() { // the outcomes are true for the moment of the snapshot, but the standbys may lack that moment
+		s.forceStandbyWait()
+		return s.commit()
+	}
+	if t.reads != nil {
 		s.exec("COMMIT")
 		s.begin(lockingLevel)
 		t.lock()
@@ -86,6 +107,9 @@ func attempt(s *session, updates []*update, alone bool) error {
 		t.reads.check(s)
 	}
 	t.write()
+	if !t.putsRow() { // deletions write no WAL if their rows are gone already
+		s.forceStandbyWait()
+	}
 	return s.commit()
 }
 

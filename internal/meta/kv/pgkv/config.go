@@ -3,6 +3,7 @@ package pgkv
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -48,6 +49,7 @@ func ParseConfig(text, password string) (Config, error) {
 	conn.Password, conn.ConnectTimeout = cmp.Or(password, conn.Password), cmp.Or(conn.ConnectTimeout, connectTime)
 	conn.RuntimeParams["application_name"] = cmp.Or(conn.RuntimeParams["application_name"], "weed")
 	conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite // a standby may have stale rows
+	conn.OnNotice = noteCanceledWait
 	if !strings.Contains(text, "pool_max_conns") {
 		pool.MaxConns = defaultConnections
 	}
@@ -74,6 +76,16 @@ func (c Config) String() string {
 		name = "schema " + path + " in " + name
 	}
 	return fmt.Sprintf("%s of PostgreSQL at %s", name, strings.Join(slices.Compact(hosts), ","))
+}
+
+// ClientCertificates returns the chain of sslcert, which is empty without that parameter.
+func (c Config) ClientCertificates() (chain []*x509.Certificate) {
+	for _, server := range serversOf(&c.pool.ConnConfig.Config) {
+		if server.TLSConfig != nil && len(server.TLSConfig.Certificates) > 0 {
+			chain, _ = x509.ParseCertificates(slices.Concat(server.TLSConfig.Certificates[0].Certificate...)) // the server refuses a malformed chain
+		}
+	}
+	return chain
 }
 
 // forPool returns the pool's settings for the server or pooler that a connection has reached.

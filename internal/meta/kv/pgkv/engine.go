@@ -16,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"weed/filer/store"
+	"weed/internal/meta/confirm"
 	"weed/internal/meta/kv"
 	"weed/internal/task/pause"
 )
@@ -28,6 +29,7 @@ const (
 // Engine is a kv.Shared on the tables of one schema.
 type Engine struct {
 	pool    *pgxpool.Pool
+	product product
 	hints   hints
 	batcher batcher
 
@@ -84,6 +86,9 @@ func (e *Engine) connect(ctx context.Context, cfg Config) error {
 		return err
 	}
 	defer func() { _ = conn.Close(ctx) }() // its transaction has ended
+	if e.product, err = checkProduct(ctx, conn); err != nil {
+		return err
+	}
 	pool, err := cfg.forPool(ctx, conn)
 	if err != nil {
 		return err
@@ -116,7 +121,7 @@ func (e *Engine) with(ctx context.Context, use func(*session) error) error {
 	return use(s)
 }
 
-// View implements kv.Engine.
+// View implements kv.Engine. It may see a commit that the synchronous standbys lack: see package confirm.
 func (e *Engine) View(ctx context.Context, read func(kv.Reader) error) error {
 	return e.with(ctx, func(s *session) error {
 		s.begin(snapshotLevel)
@@ -125,6 +130,9 @@ func (e *Engine) View(ctx context.Context, read func(kv.Reader) error) error {
 		if s.conn == nil && r.err == nil { // a view that reads nothing asks whether the database responds
 			r.err = s.commit()
 		}
+		if reads := confirm.ReadsOf(ctx); reads != nil && s.timeline != 0 {
+			reads.Add(e.barrier(s.timeline))
+		}
 		return cmp.Or(r.err, err)
 	})
 }
@@ -132,10 +140,16 @@ func (e *Engine) View(ctx context.Context, read func(kv.Reader) error) error {
 // Update implements kv.Engine. Updates with a plan share their round trips and their commit with other updates of this process.
 func (e *Engine) Update(ctx context.Context, cost kv.Cost, write func(kv.Txn) error) error {
 	u := &update{ctx: ctx, cost: cost, write: write}
-	if cost.Plan != nil && !cost.Barrier {
-		return e.batcher.submit(u)
+	err := confirm.ReadsOf(ctx).Commit(func() error {
+		if cost.Plan != nil && !cost.Barrier {
+			return e.batcher.submit(u)
+		}
+		return e.run(ctx, []*update{u})
+	})
+	if err != nil { // the update's own error does not count, because it may be due to a change that was lost
+		return err
 	}
-	return cmp.Or(e.run(ctx, []*update{u}), u.err)
+	return u.err
 }
 
 // Damage implements kv.Engine. PostgreSQL checks its own pages.

@@ -236,15 +236,17 @@ func TestWarnings(t *testing.T) {
 	server := pgtest.Start(t)
 	server.Query("postgres", "CREATE USER plain PASSWORD 'plain'; CREATE SCHEMA plain AUTHORIZATION plain")
 	e := open(t, "postgres://plain:plain@"+server.Addr()+"/postgres")
-	if warnings := e.Warnings(t.Context()); warnings != nil {
-		t.Errorf("a sound server: %q", warnings)
+	if warnings, err := e.Risks(t.Context()); warnings != nil || err != nil {
+		t.Errorf("a sound server: %q, %v", warnings, err)
 	}
 	server.Query("postgres", "ALTER TABLE plain.weed_drops SET UNLOGGED")
 	server.Kill()
 	want := []string{"fsync=off", "full_page_writes=off", "synchronous_commit=off", "autovacuum=off"}
 	server.Restart(want...)
 	standby := server.Standby(false)
-	got := strings.Join(e.Warnings(t.Context()), "\n") // on a connection that the restart has broken
+	warnings, err := e.Risks(t.Context()) // on a connection that the restart has broken
+	must(t, err)
+	got := strings.Join(warnings, "\n")
 	for _, text := range append(want, "asynchronous standbys", "unlogged") {
 		if !strings.Contains(got, text) {
 			t.Errorf("no warning of %s in:\n%s", text, got)

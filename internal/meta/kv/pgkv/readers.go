@@ -107,9 +107,6 @@ func (r *Readers) answer(s *session) (bool, error) {
 }
 
 // BeingRead implements store.SharedReads. It leaves out the reads of this process.
-//
-// The question is a commit, which waits for the synchronous standbys. So they have every change that the caller has seen, even one
-// whose own commit was interrupted, and a failover can't bring back a row whose chunks are deleted.
 func (r *Readers) BeingRead(ctx context.Context, fids []string) (held []string, _ error) {
 	if len(fids) == 0 {
 		return nil, nil

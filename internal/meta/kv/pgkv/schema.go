@@ -20,6 +20,8 @@ const (
 	codeConflict = "40001"
 	// busyTable makes autovacuum visit a table whose rows change often, whatever its size.
 	busyTable = " WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 5000)"
+	// hasTables is true if the store exists.
+	hasTables = "EXISTS (SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'weed_control')"
 )
 
 func tableName(t kv.Table) string { return "weed_" + strings.ReplaceAll(t.String(), ".", "_") }
@@ -82,7 +84,7 @@ func migrate(ctx context.Context, conn *pgx.Conn) error {
 			return err
 		}
 		exists, version := false, 0
-		err := tx.QueryRow(ctx, "SELECT count(*) > 0 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'weed_control'", plain).Scan(&exists)
+		err := tx.QueryRow(ctx, "SELECT "+hasTables, plain).Scan(&exists)
 		if err == nil && exists {
 			err = tx.QueryRow(ctx, "SELECT version FROM weed_control", plain).Scan(&version)
 		}

@@ -24,7 +24,9 @@ const (
 	lockingLevel  = "BEGIN ISOLATION LEVEL READ COMMITTED" // each statement sees all that was committed before its locks were granted
 
 	// A plan is kept while its table grows, and an empty queue can be long a second later. So only plans that walk an index are allowed.
-	setUp = `SELECT version, lock_seed, pg_is_in_recovery(), set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+	// noteCanceledWait needs the server's warnings.
+	setUp = `SELECT version, lock_seed, pg_is_in_recovery(), ` + synchronousTimeline + `,
+	set_config('client_min_messages', 'warning', true), set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
 	set_config('jit', 'off', true), set_config('plan_cache_mode', 'force_generic_plan', true), set_config('` + idleSetting + `', $1, true)
 FROM weed_control WHERE one`
 )
@@ -40,6 +42,7 @@ type session struct {
 	queued []statement
 
 	lockSeed int64 // keeps the locks of several schemas in one database apart; set by begin
+	timeline int64 // of the server, or 0 if the server has no synchronous standbys; set by begin
 }
 
 type statement struct {
@@ -68,7 +71,7 @@ func (s *session) begin(level string) {
 	}
 	s.query(func(r pgx.Rows) error {
 		version, standby := 0, false
-		if err := r.Scan(&version, &s.lockSeed, &standby, nil, nil, nil, nil, nil); err != nil {
+		if err := r.Scan(&version, &s.lockSeed, &standby, &s.timeline, nil, nil, nil, nil, nil, nil); err != nil {
 			return err
 		}
 		if standby {
@@ -121,7 +124,11 @@ func (s *session) trip(ctx context.Context, queued []statement) (err error) {
 		}
 	}
 	s.engine.trips.Add(1)
-	return s.conn.SendBatch(ctx, &batch).Close()
+	err = s.conn.SendBatch(ctx, &batch).Close()
+	if takeCanceledWait(s.conn.Conn().PgConn()) && err == nil {
+		return errWaitCanceled
+	}
+	return err
 }
 
 // explain turns an error of the driver into an error of package store.

@@ -67,6 +67,17 @@ func (t *txn) hasChanges() bool {
 	return slices.ContainsFunc(t.changes[:], func(m map[string]change) bool { return len(m) > 0 })
 }
 
+func (t *txn) putsRow() bool {
+	for _, changes := range t.changes {
+		for _, c := range changes {
+			if c.value != nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 func (t *txn) Get(table kv.Table, key string) []byte  { return t.get(rowID{table, key}, true) }
 func (t *txn) Peek(table kv.Table, key string) []byte { return t.get(rowID{table, key}, false) }
 

@@ -2,15 +2,15 @@ package pgkv
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/jackc/pgx/v5"
 )
 
-const (
-	hasStandbys  = "(EXISTS (SELECT FROM pg_stat_replication) OR EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical'))"
-	namesStandby = "current_setting('synchronous_standby_names') <> ''"
-)
+// hasStandbys is true if a standby is connected, or has a slot. Logical subscribers and backup tools stream the WAL too, but nobody fails over to them.
+const hasStandbys = `(EXISTS (SELECT FROM pg_stat_replication
+	WHERE application_name NOT IN ('pg_basebackup', 'pg_receivewal', 'barman_receive_wal', 'barman_streaming_backup')
+	AND NOT EXISTS (SELECT FROM pg_replication_slots WHERE active_pid = pid AND slot_type = 'logical'))
+OR EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical' AND NOT active))`
 
 // risks are the conditions under which the database can lose acknowledged changes, or fills up.
 var risks = []struct{ condition, warning string }{
@@ -32,9 +32,12 @@ var risks = []struct{ condition, warning string }{
 		"PostgreSQL has autovacuum=off: the tables grow and get slower with every change. Set autovacuum=on"},
 }
 
-// Warnings describes the settings of the server that put the metadata at risk.
-func (e *Engine) Warnings(ctx context.Context) (warnings []string) {
-	err := e.with(ctx, func(s *session) error {
+// Risks describes the properties of the server that put the metadata at risk.
+func (e *Engine) Risks(ctx context.Context) (warnings []string, err error) {
+	if reason := e.product.unsupported(); reason != "" { // its settings have other meanings
+		return []string{reason + ". Move the metadata with weed filer.migrate"}, nil
+	}
+	err = e.with(ctx, func(s *session) error {
 		for _, risk := range risks {
 			s.query(func(pgx.Rows) error {
 				warnings = append(warnings, risk.warning)
@@ -43,8 +46,5 @@ func (e *Engine) Warnings(ctx context.Context) (warnings []string) {
 		}
 		return s.send()
 	})
-	if err != nil {
-		warnings = append(warnings, fmt.Sprint("the settings of PostgreSQL could not be checked: ", err))
-	}
-	return warnings
+	return warnings, err
 }
