@@ -8,6 +8,7 @@ import (
 	"weed/filer/store"
 	"weed/internal/meta/kv/raw"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 )
 
 // Marks are the name-value pairs that are stored with each chunk, to identify its owner.
@@ -18,7 +19,7 @@ type Marks struct {
 
 // objectMark gives the chunks of S3 objects a separate namespace. Filers without bucket support may share the store. They see such a chunk as
 // foreign, and so do not count it as leaked.
-const objectMark = "-s3"
+const objectMark = wire.ObjectChunkSuffix
 
 // Marks returns the pairs of this filer's chunks.
 func (s *Store) Marks(ctx context.Context) (*Marks, error) {
@@ -38,7 +39,8 @@ func (m *Marks) Owns(pair string) bool { return pair == m.Namespace || pair == m
 func (s *Store) LoadNamespace(ctx context.Context) error {
 	id, err := Namespace(ctx, s.cfg.Store)
 	if err == nil {
-		s.marks.Store(&Marks{Namespace: id, file: map[string]string{"Filer": id}, object: map[string]string{"Filer": id + objectMark}})
+		s.marks.Store(&Marks{Namespace: id, file: map[string]string{wire.ChunkOwnerPair: id},
+			object: map[string]string{wire.ChunkOwnerPair: id + objectMark}})
 	}
 	return err
 }

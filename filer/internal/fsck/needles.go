@@ -11,6 +11,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/internal/blob"
 	"weed/internal/task/pause"
+	"weed/internal/wire"
 )
 
 // State bits of a needle.
@@ -197,7 +198,7 @@ func (v *Run) list(ctx context.Context, id blob.VolumeID, begin func(), add func
 				continue
 			}
 			begin()
-			last = v.checker.Client.ListNeedles(ctx, at.Server, uint32(id), client.ListOptions{Pair: "Filer"}, func(n *client.Needle) error {
+			last = v.checker.Client.ListNeedles(ctx, at.Server, uint32(id), client.ListOptions{Pair: wire.ChunkOwnerPair}, func(n *client.Needle) error {
 				fid, err := blob.ParseFileID(n.FID)
 				if err == nil {
 					add(fid, n)

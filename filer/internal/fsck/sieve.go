@@ -10,6 +10,7 @@ import (
 	"weed/filer/internal/tree"
 	"weed/filer/store"
 	"weed/internal/blob"
+	"weed/internal/wire"
 )
 
 // A sieve finds the few keys on which the volumes and the metadata disagree, in fixed memory. Without it, a run would read all metadata
@@ -107,7 +108,7 @@ func (v *Run) siftVolume(ctx context.Context, s *sieve, volume *client.Volume) b
 	if at < 0 {
 		return false
 	}
-	err := v.checker.Client.ListNeedles(ctx, volume.Copies[at].Server, volume.ID, client.ListOptions{Pair: "Filer"}, func(n *client.Needle) error {
+	err := v.checker.Client.ListNeedles(ctx, volume.Copies[at].Server, volume.ID, client.ListOptions{Pair: wire.ChunkOwnerPair}, func(n *client.Needle) error {
 		fid, err := blob.ParseFileID(n.FID)
 		switch v.blobs.Add(1); {
 		case err != nil:

@@ -71,6 +71,7 @@ func (c *Cluster) Backup(ctx context.Context, to *repo.Repo, opts Options) (resu
 	if records.Restoring { // a point of half a store would pass for complete
 		return result, fence.ErrRestoring
 	}
+	records.Accepted = false // it describes a running master, and does not belong in a point
 	var status wire.BackupStatus
 	j := &job{Options: &opts, cluster: c, repo: to, clock: trustedtime.New(), sets: &clusterSets{client: c.Client}, awaited: map[uint32]bool{}}
 	defer j.named.scratch.close()

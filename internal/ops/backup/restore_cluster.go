@@ -11,6 +11,7 @@ import (
 
 	"weed/client"
 	"weed/internal/blob"
+	"weed/internal/meta/kv"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/remote"
 	"weed/internal/task/pace"
@@ -18,20 +19,36 @@ import (
 )
 
 // RestoreCluster restores a whole point into a running cluster that has no volumes and no names. The same call continues after an interruption.
-// After a *Loss, everything else is restored.
+// The cluster may also have the surviving volumes of the saved store: see checkTakeover. After a *Loss, everything else is restored.
 func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	if err := s.begin(c.Secret); err != nil {
 		return err
 	}
 	defer s.restored.close()
-	var present, missing []*repo.Volume
+	var work volumeWork
 	err := remote.Persist(ctx, remote.StartTime, func() (err error) {
-		present, missing, err = s.findVolumes(ctx, c)
+		work, err = s.findWork(ctx, c)
 		return err
 	})
 	if err != nil {
 		return err
 	}
+	tables := allTables
+	if work.hasSurvivors {
+		tables = withoutReservations
+	}
+	sets, err := work.source.fillCluster(ctx, c, work.present, work.missing, tables)
+	if err != nil {
+		return err
+	}
+	if work.hasSurvivors {
+		s.warn(survivorsWarning)
+	}
+	return errors.Join(s.checkRestored(ctx), sets.lackingParity())
+}
+
+// fillCluster sends the records, the missing volumes and some tables of the metadata.
+func (s *Source) fillCluster(ctx context.Context, c *Cluster, present, missing []*repo.Volume, tables func(kv.Table) bool) (*setFiller, error) {
 	sh, store, err := s.prepare(ctx, c, missing)
 	closed := store != nil
 	defer func() {
@@ -40,14 +57,14 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		}
 	}()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	closed = true
 	if err := c.markRestore(ctx, true); err != nil {
-		return err
+		return nil, err
 	}
 	if err := persist(ctx, func() error { return s.restoreRecords(ctx, c, sh) }); err != nil {
-		return err
+		return nil, err
 	}
 	m := s.beginVolumes()
 	sent := s.volumeBytes()
@@ -62,23 +79,23 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 	// The sets come first, because each needs the same free space on all its disks.
 	sets := &setFiller{place: c.Client.Columns().PlaceRestore, send: f.sendColumn, warn: s.warn}
 	if err := sets.run(ctx, sh.savedSets(present)); err != nil {
-		return err
+		return nil, err
 	}
 	inSets := sets.volumeIDs()
 	if err := f.run(ctx, present, slices.DeleteFunc(missing, func(v *repo.Volume) bool { return inSets[v.ID] })); err != nil {
-		return err
+		return nil, err
 	}
 	if store != nil {
-		if err := s.load(ctx, &s.Point.Stores[0], store, allTables); err != nil {
-			return err
+		if err := s.load(ctx, &s.Point.Stores[0], store, tables); err != nil {
+			return nil, err
 		}
 		// The names may have taken hours. Until the load has ended, a restore that fails can be repeated.
 		if err := f.confirm(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if err := sets.confirm(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	// The protected collections come after their buckets. Before that, a filer would tell the masters that these buckets are deleted.
 	last := sh.sequences(nil)
@@ -90,10 +107,10 @@ func (s *Source) RestoreCluster(ctx context.Context, c *Cluster) error {
 		err = c.open(ctx, store)
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
 	closed = false
-	return errors.Join(s.checkRestored(ctx), sets.lackingParity())
+	return sets, nil
 }
 
 // persist repeats a request while the masters elect a leader. They restart one after the other when they get a number of -survive.
@@ -125,28 +142,46 @@ func (s *Source) prepare(ctx context.Context, c *Cluster, missing []*repo.Volume
 
 const notEmptyAdvice = "a whole point needs an empty cluster. -bucket and -path restore a part, and -dir restores into a directory"
 
-// findVolumes returns the volumes that an interrupted restore has sent, and the others. A column that was sent is in neither list.
-// It refuses a cluster with other data.
-func (s *Source) findVolumes(ctx context.Context, c *Cluster) (present, missing []*repo.Volume, _ error) {
+// volumeWork is what a restore has to do about volumes.
+type volumeWork struct {
+	source           *Source // its point has only the volumes that the restore is responsible for
+	present, missing []*repo.Volume
+	hasSurvivors     bool // the cluster has taken over the saved store
+}
+
+// findWork refuses a cluster that can't take the point.
+func (s *Source) findWork(ctx context.Context, c *Cluster) (work volumeWork, _ error) {
 	records, err := c.Client.Records(ctx)
 	if err != nil {
-		return nil, nil, err
+		return work, err
 	}
-	if records.Cluster == s.Point.Masters.Cluster {
-		return nil, nil, errors.New("this is the cluster that was backed up: " + notEmptyAdvice)
+	work.source, work.hasSurvivors = s, records.Inherited != 0
+	var volumes []client.Volume
+	switch same := records.Cluster == s.Point.Masters.Cluster; {
+	case same && work.hasSurvivors:
+		err = errors.New("this point was saved after these masters had taken over the store: choose an earlier point with -at")
+	case same:
+		err = errors.New("this is the cluster that was backed up: " + notEmptyAdvice)
+	case work.hasSurvivors:
+		if err = s.checkTakeover(&records); err == nil {
+			work.source, volumes, err = s.withoutSurvivors(ctx, c)
+		}
+	default:
+		volumes, err = c.Client.VolumeList(ctx)
 	}
-	if records.Inherited != 0 {
-		return nil, nil, fmt.Errorf("these masters have taken over the store %s, and a restore needs a new store. Start the new store with empty "+
-			"directories, on other ports than the servers of that store use", records.Inherited)
+	if err == nil {
+		work.present, work.missing, err = work.source.findVolumes(ctx, c, &records, volumes)
 	}
+	return work, err
+}
+
+// findVolumes returns the volumes that an interrupted restore has sent, and the others. A column that was sent is in neither list.
+// It refuses a cluster with other data.
+func (s *Source) findVolumes(ctx context.Context, c *Cluster, records *wire.Records, volumes []client.Volume) (present, missing []*repo.Volume, err error) {
 	begun := records.LastVolumeID >= s.Point.Masters.LastVolumeID+minSkippedVolumes // a restore raises the ids before its first volume
 	saved, inSets := map[uint32]*repo.Volume{}, map[uint32]bool{}
 	for i := range s.Point.Volumes {
 		saved[s.Point.Volumes[i].ID] = &s.Point.Volumes[i]
-	}
-	volumes, err := c.Client.VolumeList(ctx)
-	if err != nil {
-		return nil, nil, err
 	}
 	for i := range volumes {
 		v, was := &volumes[i], saved[volumes[i].ID]

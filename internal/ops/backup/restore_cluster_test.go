@@ -72,7 +72,7 @@ func TestRestoreContinuesBesideVolumesThatWereCreatedInAdvance(t *testing.T) {
 		check(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		source := Source{Point: &repo.Point{Masters: wire.Records{Cluster: "old", LastVolumeID: 10}}}
-		if _, _, err := source.findVolumes(t.Context(), c); (err == nil) != continues {
+		if _, err := source.findWork(t.Context(), c); (err == nil) != continues {
 			t.Errorf("with %d blobs: %v", files, err)
 		}
 	}
@@ -107,8 +107,8 @@ func TestResumedRestoreRefusesAShorterVolume(t *testing.T) {
 	source := Source{Point: &repo.Point{Masters: wire.Records{Cluster: "old", LastVolumeID: 1}, Volumes: []repo.Volume{{ID: 1, Log: repo.Chain{Bytes: 800}}}}}
 	for logBytes, continues := range map[int64]bool{792: false, 800: true} {
 		c, _ := clusterWithCopy(t, 400, logBytes)
-		if present, _, err := source.findVolumes(t.Context(), c); (err == nil) != continues || (len(present) == 1) != continues {
-			t.Errorf("a log of %d bytes: %d volumes are present, %v", logBytes, len(present), err)
+		if work, err := source.findWork(t.Context(), c); (err == nil) != continues || (len(work.present) == 1) != continues {
+			t.Errorf("a log of %d bytes: %d volumes are present, %v", logBytes, len(work.present), err)
 		}
 	}
 }
@@ -143,8 +143,8 @@ func TestRestoreTakesNoOtherVolumeForItsOwn(t *testing.T) {
 	} {
 		source := Source{Point: &repo.Point{Masters: wire.Records{Cluster: "old", LastVolumeID: 1}, Volumes: []repo.Volume{{ID: 1, Log: repo.Chain{Bytes: 800}}}}}
 		change(source.Point)
-		if present, _, err := source.findVolumes(t.Context(), c); err == nil || !strings.Contains(err.Error(), notEmptyAdvice) {
-			t.Errorf("%s: %d volumes are present, %v", name, len(present), err)
+		if work, err := source.findWork(t.Context(), c); err == nil || !strings.Contains(err.Error(), notEmptyAdvice) {
+			t.Errorf("%s: %d volumes are present, %v", name, len(work.present), err)
 		}
 	}
 }

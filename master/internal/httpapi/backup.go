@@ -24,7 +24,8 @@ func (h internalRoutes) serveRecords(ctx *fasthttp.RequestCtx) {
 	httpx.JSON(ctx, fasthttp.StatusOK, &wire.Records{Cluster: h.Term.ClusterID().String(), LastKey: uint64(m.LastKey()),
 		LastVolumeID: uint32(m.LastVolumeID()), Stores: h.Stores.Records(), Erasure: redundancy.Saved(m.View()),
 		Survive: h.Term.Losses(), Replication: h.Term.DefaultPlacement().String(), Raised: redundancy.Raised(m.View()),
-		Clock: h.Term.Clocks.Reading(h.Term.Now()), Inherited: h.Term.Lineage.Inherited(), Restoring: h.Term.Restore.IsUnfinished()})
+		Clock: h.Term.Clocks.Reading(h.Term.Now()), Inherited: h.Term.Lineage.Inherited(), Restoring: h.Term.Restore.IsUnfinished(),
+		Accepted: h.Recovery.IsAccepted()})
 }
 
 // serveRecordsRestore answers wire.PathRecordsRestore.

@@ -53,9 +53,15 @@ func (rc *Controller) Follow(old *wire.Records) error {
 	return rc.keys.Raise(key)
 }
 
-// refuseHeir keeps a restored copy from having the id of a store whose servers still exist.
+// IsAccepted reports whether the masters have taken over a store because their operator has named that store.
+func (rc *Controller) IsAccepted() bool {
+	line := rc.term.Lineage.Inherited()
+	return line != 0 && line == rc.term.Cfg.AcceptStore
+}
+
+// refuseHeir keeps a restored copy from having the id of a store whose servers still exist, unless the operator has asked for that.
 func (rc *Controller) refuseHeir() error {
-	if line := rc.term.Lineage.Inherited(); line != 0 {
+	if line := rc.term.Lineage.Inherited(); line != 0 && !rc.IsAccepted() {
 		return fmt.Errorf("%w: these masters have taken over the store %s, and a restore needs a new store", node.ErrRefused, line)
 	}
 	return nil

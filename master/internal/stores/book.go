@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"weed/internal/blob"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/wire"
 	"weed/master/internal/node"
@@ -19,13 +20,14 @@ const (
 
 // A Book has the records of one master, whether that master leads or not.
 type Book struct {
-	node  *node.Node
-	table *shared.Table[string, wire.StoreRecord]
+	node    *node.Node
+	table   *shared.Table[string, wire.StoreRecord]
+	samples *shared.Table[blob.VolumeID, sample]
 }
 
 // NewBook returns a Book that reads its file when it is first used.
 func NewBook(n *node.Node) *Book {
-	b := &Book{node: n}
+	b := &Book{node: n, samples: newSamples(n)}
 	b.table = shared.NewTable(n.Shared, shared.Kind[string, wire.StoreRecord]{
 		File: fileName, Encode: shared.EncodeJSON[wire.StoreRecord], Decode: shared.DecodeJSON[wire.StoreRecord], Older: b.askOlder,
 		PerPage: maxRecords, // a new leader must get all locks with one request

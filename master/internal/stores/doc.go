@@ -7,6 +7,8 @@
 //
 // A record also names the collections that hold locked S3 versions (locks.go). Such a change is exchanged before it is acknowledged.
 //
+// Masters without records learn of lost stores from the chunks on the volumes (chunk_owners.go).
+//
 // The reports also tell the planner when no object needs the keys that rebuilds have skipped (skipped.go). A store that has neither a record
 // nor a running server is not asked.
 package stores

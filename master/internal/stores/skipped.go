@@ -42,7 +42,7 @@ func (c *Controller) skippedToken() (token uint64, _ map[term.ColumnName]bool) {
 func (c *Controller) reviewSkipped(all []wire.StoreStatus) {
 	token, columns := c.skippedToken()
 	c.skipped.note(token, c.term.Now())
-	anyJudged, allJudged := false, !slices.ContainsFunc(all, func(s wire.StoreStatus) bool { return len(s.UsedBy) == 0 })
+	anyJudged, allJudged := false, len(c.unknownOwners(all)) == 0 && !slices.ContainsFunc(all, func(s wire.StoreStatus) bool { return len(s.UsedBy) == 0 })
 	for _, u := range c.uses {
 		if u.LostFiles > 0 || u.Unchecked || u.Restoring {
 			c.term.Needless.Replace(nil)

@@ -49,13 +49,14 @@ type Controller struct {
 
 	deleting sync.Mutex // orders deletions of collections and new locks; taken before mu
 
-	mu        sync.Mutex
-	exchanged bool // the other masters were asked for their records in this term
-	unsaved   bool // a record has changed since the last unlockAndSave
-	uses      map[user]use
-	redundant bool // a volume has several copies
-	skipped   skippedKeys
-	warnings  []wire.StoreWarning // as of the last review; replaced, never changed
+	mu          sync.Mutex
+	exchanged   bool // the other masters were asked for their records in this term
+	unsaved     bool // a record has changed since the last unlockAndSave
+	uses        map[user]use
+	redundant   bool // a volume has several copies
+	skipped     skippedKeys
+	chunkOwners []string            // see noteOwners
+	warnings    []wire.StoreWarning // as of the last review; replaced, never changed
 }
 
 // New returns the controller of a term.
@@ -69,6 +70,7 @@ func (c *Controller) Start() {
 	async.Kick(c.changed)
 	c.term.Jobs.Start(func() { c.term.EveryPulse(c.changed, c.exchange) })
 	c.term.Jobs.Start(c.keepReviewing)
+	c.term.Jobs.Start(c.keepSampling)
 }
 
 // exchange gives the other masters the records, and takes their newer records.
@@ -236,11 +238,14 @@ func indexOf(records []wire.StoreRecord, id string) int {
 	return slices.IndexFunc(records, func(r wire.StoreRecord) bool { return r.ID == id })
 }
 
-// Forget gives up a known store that no server uses. Errors: node.ErrNotFound, node.ErrRefused.
+// Forget gives up a store that no server uses. Errors: node.ErrNotFound, node.ErrRefused.
 func (c *Controller) Forget(id string) error {
 	c.mu.Lock()
 	defer c.unlockAndSave()
 	all := c.list()
+	for _, owner := range c.unknownOwners(all) {
+		all = append(all, wire.StoreStatus{ID: owner, Location: "unknown"})
+	}
 	i := slices.IndexFunc(all, func(s wire.StoreStatus) bool { return s.ID == id })
 	switch {
 	case i < 0:

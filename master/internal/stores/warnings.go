@@ -46,9 +46,10 @@ func countRedundant(v *state.Volume) int {
 func (c *Controller) review() {
 	var used, unused, shared, single []wire.StoreStatus
 	all := c.list()
-	isShared, siteTrouble := map[string]bool{}, ""
+	isShared, risks, siteTrouble := map[string]bool{}, map[string]string{}, ""
 	for _, u := range c.uses {
 		siteTrouble = max(siteTrouble, u.SiteTrouble)
+		risks[u.ID] = max(risks[u.ID], u.Risk)
 		isShared[u.ID] = isShared[u.ID] || u.Shared
 	}
 	for _, s := range all {
@@ -76,6 +77,9 @@ func (c *Controller) review() {
 	if c.noteRestoring(); c.IsRestoring() {
 		warn(wire.StoreWarning{Kind: wire.StoreRestoring})
 	}
+	if owners := c.unknownOwners(all); len(owners) > 0 {
+		warn(wire.StoreWarning{Kind: wire.StoreUnknownChunks, Store: owners[0], Subject: some(owners)})
+	}
 	present := all
 	// While no store is in use, the filers are merely stopped, and no client gets a wrong answer. A new leader first waits for their reports.
 	if len(unused) > 0 && len(used) > 0 && c.term.Now().Sub(c.term.Started) >= silence {
@@ -91,6 +95,9 @@ func (c *Controller) review() {
 	for _, s := range present {
 		if s.Degraded != "" {
 			warn(wire.StoreWarning{Kind: wire.StoreDegraded, Store: s.ID, Subject: s.Degraded, Server: cmp.Or(s.Unsound...)})
+		}
+		if risks[s.ID] != "" {
+			warn(wire.StoreWarning{Kind: wire.StoreAtRisk, Store: s.ID, Subject: risks[s.ID]})
 		}
 		if w, warns := c.reviewFindings(&s); warns {
 			warn(w)

@@ -47,6 +47,12 @@ func (s *handler) needles(args *fasthttp.Args) (*wire.NeedlePage, error) {
 			return nil, core.ErrGeneration
 		}
 	}
+	limit := int64(maxPageNeedles)
+	if args.Has("limit") {
+		if limit, err = unsigned(args, "limit", maxPageNeedles); err != nil {
+			return nil, err
+		}
+	}
 	if page.End, err = s.node.SettledEnd(v); err != nil {
 		return nil, err
 	}
@@ -55,16 +61,16 @@ func (s *handler) needles(args *fasthttp.Args) (*wire.NeedlePage, error) {
 		s.cfg.Scrubber.Order(v.ID()) // which reports the damage from then on
 		return nil, httperr.ErrUnlinked
 	}
-	err = s.fillPage(page, v, from, verify, string(args.Peek("pair")))
+	err = s.fillPage(page, v, from, max(int(limit), 1), verify, string(args.Peek("pair")))
 	if err == nil && core.Generation(v.Origin()) != page.Generation { // compacted meanwhile: the end was another file's
 		err = core.ErrGeneration
 	}
 	return page, err
 }
 
-// fillPage adds needles from an offset on, at least one if there is any, and the offset of the next page. pair names the
+// fillPage adds up to limit needles from an offset on, at least one if there is any, and the offset of the next page. pair names the
 // pair to include, "" for none.
-func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64, verify bool, pair string) error {
+func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64, limit int, verify bool, pair string) error {
 	within, cancel := context.WithTimeout(context.Background(), checksumTime)
 	defer cancel()
 	pace := func(n int) error {
@@ -77,7 +83,7 @@ func (s *handler) fillPage(page *wire.NeedlePage, v *replica.Volume, from int64,
 	bytes, next := 0, from
 	full := false
 	err := v.Live(from, page.End, verify, pace, func(n storage.LiveNeedle) bool {
-		if full = len(page.Needles) >= maxPageNeedles || bytes >= maxPageBytes; full {
+		if full = len(page.Needles) >= limit || bytes >= maxPageBytes; full {
 			return false
 		}
 		page.Needles = append(page.Needles, wire.LiveNeedle{Key: uint64(n.Key), Cookie: uint32(n.Cookie), Offset: n.Offset, Size: n.DataSize,
