@@ -43,7 +43,9 @@ func newBackup() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return withClient(&masters, func(c *client.Client) error { return backupVolume(cmd, c, &at, id) })
+			return withClient(&masters, func(c *client.Client) error {
+				return at.keepingOwners(func() error { return backupVolume(cmd, c, &at, id) })
+			})
 		},
 	}
 	flags := command.Flags()

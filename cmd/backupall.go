@@ -17,6 +17,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
+	"weed/internal/disk/ownership"
 	"weed/internal/ops/backup"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
@@ -65,6 +66,14 @@ func (f *wholeBackupFlags) check(flags *pflag.FlagSet) (bool, error) {
 }
 
 func (f *wholeBackupFlags) run(cmd *cobra.Command, masters *clusterFlags) error {
+	var changed []ownership.Tree
+	if !f.list && !f.verify && !strings.Contains(f.target.Place, "://") { // the masters' schedule may write to the same directory
+		changed = append(changed, ownership.Tree{Dir: f.target.Place})
+	}
+	return ownership.Preserve(func() error { return f.runOnTarget(cmd, masters) }, changed...)
+}
+
+func (f *wholeBackupFlags) runOnTarget(cmd *cobra.Command, masters *clusterFlags) error {
 	r, opts, err := f.target.Open()
 	if err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/filer"
+	"weed/internal/disk/ownership"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/kv/boltkv"
 	"weed/internal/meta/kvstore"
@@ -37,14 +38,16 @@ func newFilerCheck() *cobra.Command {
 			if _, err := os.Stat(filepath.Join(dir, boltkv.FileName)); err != nil {
 				return cli.BadValue("dir", fmt.Errorf("%w: give the filer's directory; weed server has it in the folder filer of its -dir", err))
 			}
-			if !downgrade {
+			trees := []ownership.Tree{{Dir: dir}}
+			if to != "" { // the new file is to take the place of the old one
+				trees = append(trees, ownership.Tree{Dir: to, Model: filepath.Join(dir, boltkv.FileName)})
+			}
+			return ownership.Preserve(func() error {
+				if downgrade {
+					return downgradeStore(cmd.Context(), cmd.OutOrStdout(), dir)
+				}
 				return checkStore(cmd.Context(), cmd.OutOrStdout(), dir, to)
-			}
-			if err := boltkv.Downgrade(cmd.Context(), dir, kvstore.ForOlderReleases(filer.StoreOptions())); err != nil {
-				return err
-			}
-			_, err := fmt.Fprintln(cmd.OutOrStdout(), "The store has the format of older releases now. A start of this release migrates it again.")
-			return err
+			}, trees...)
 		},
 	}
 	flags := command.Flags()
@@ -52,6 +55,14 @@ func newFilerCheck() *cobra.Command {
 	flags.StringVar(&to, "to", "", "Save the intact rows as a new store in this `directory`, which must be new or empty.")
 	flags.BoolVar(&downgrade, "downgrade", false, "Rewrite an intact store without checksums, so that older releases can open it.")
 	return command
+}
+
+func downgradeStore(ctx context.Context, out io.Writer, dir string) error {
+	if err := boltkv.Downgrade(ctx, dir, kvstore.ForOlderReleases(filer.StoreOptions())); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(out, "The store has the format of older releases now. A start of this release migrates it again.")
+	return err
 }
 
 func checkStore(ctx context.Context, out io.Writer, dir, to string) error {

@@ -3,12 +3,15 @@ package cmd
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
 	"weed/filer/objects"
+	"weed/internal/disk/ownership"
+	"weed/internal/meta/kv/boltkv"
 	"weed/internal/ops/migrate"
 )
 
@@ -57,10 +60,22 @@ func (f *migrateFlags) check() error {
 	return errors.Join(f.from.Check(&f.secret), f.to.Check(&f.secret))
 }
 
-func (f *migrateFlags) run(cmd *cobra.Command) (err error) {
+func (f *migrateFlags) run(cmd *cobra.Command) error {
 	if err := f.check(); err != nil {
 		return err
 	}
+	var trees []ownership.Tree
+	model := ""
+	if from := f.from.Dir(); from != "" {
+		trees, model = append(trees, ownership.Tree{Dir: from}), filepath.Join(from, boltkv.FileName)
+	}
+	if to := f.to.Dir(); to != "" {
+		trees = append(trees, ownership.Tree{Dir: to, Model: model})
+	}
+	return ownership.Preserve(func() error { return f.migrate(cmd) }, trees...)
+}
+
+func (f *migrateFlags) migrate(cmd *cobra.Command) (err error) {
 	ctx, log := migrate.NewContext(cmd.Context()), cli.NewLogger()
 	m := migrate.Migration{NewerFeature: objects.NewerFeature,
 		Say: func(line string) { _, _ = fmt.Fprintln(cmd.OutOrStdout(), line) }} // the exit code tells the result, too

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 
-	"weed/internal/meta/group"
-
 	"github.com/spf13/cobra"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/disk/ownership"
+	"weed/internal/meta/group"
 	"weed/master"
 	"weed/raftstore"
 	"weed/shell"
@@ -38,13 +38,14 @@ func newMasterRecover() *cobra.Command {
 				return fmt.Errorf("this machine keeps metadata, too, and both are recovered together: weed recover -dir=%s", cli.ForShell(dir))
 			}
 			var address string
-			err := master.Recover(mdir, cli.NewLogger(), func(s master.Survivor) error {
+			confirm := func(s master.Survivor) error {
 				address = s.ID
 				if err := printSurvivor(cmd.OutOrStdout(), mdir, &s); err != nil || yes {
 					return err
 				}
 				return askYes(cmd.InOrStdin(), cmd.ErrOrStderr())
-			})
+			}
+			err := ownership.Preserve(func() error { return master.Recover(mdir, cli.NewLogger(), confirm) }, ownership.Tree{Dir: mdir})
 			switch {
 			case errors.Is(err, raftstore.ErrInUse):
 				return fmt.Errorf("a master runs on %s: stop it first, and continue only if it has no leader", mdir)

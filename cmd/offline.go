@@ -13,6 +13,7 @@ import (
 	"weed/cmd/internal/cli"
 	"weed/internal/blob"
 	"weed/internal/cluster/trustedtime"
+	"weed/internal/disk/ownership"
 	"weed/internal/disk/vfs"
 	"weed/storage"
 	"weed/storage/offline"
@@ -45,8 +46,17 @@ func (f *offlineFlags) id() (blob.VolumeID, error) {
 	return blob.VolumeID(f.volumeID), nil
 }
 
+// keepingOwners calls work, and keeps the files of the directory usable by their server.
+func (f *offlineFlags) keepingOwners(work func() error) error {
+	return ownership.Preserve(work, ownership.Tree{Dir: f.dir, Shallow: true})
+}
+
 // with locks the directory, calls work, and gives the directory back.
-func (f *offlineFlags) with(work func(*offline.Volume) error) (err error) {
+func (f *offlineFlags) with(work func(*offline.Volume) error) error {
+	return f.keepingOwners(func() error { return f.withLock(work) })
+}
+
+func (f *offlineFlags) withLock(work func(*offline.Volume) error) (err error) {
 	id, err := f.id()
 	if err != nil {
 		return err

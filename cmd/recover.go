@@ -12,6 +12,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
+	"weed/internal/disk/ownership"
 	"weed/internal/meta/group"
 	"weed/internal/meta/kv/boltkv"
 	"weed/master"
@@ -52,7 +53,9 @@ func newRecover() *cobra.Command {
 			if storeDir != "" && !group.IsMember(storeDir) { // a typing error must not pass for metadata in a database
 				return fmt.Errorf("-filer.dir: %s has no metadata of a server with -peers: name the directory that the server was started with", storeDir)
 			}
-			err := recoverMachine(cmd.OutOrStdout(), cmp.Or(mdir, filepath.Join(dir, "master")), cmp.Or(storeDir, filepath.Join(dir, "filer")), agree)
+			mdir, storeDir := cmp.Or(mdir, filepath.Join(dir, "master")), cmp.Or(storeDir, filepath.Join(dir, "filer"))
+			err := ownership.Preserve(func() error { return recoverMachine(cmd.OutOrStdout(), mdir, storeDir, agree) },
+				ownership.Tree{Dir: mdir}, ownership.Tree{Dir: storeDir})
 			if errors.Is(err, raftstore.ErrInUse) || errors.Is(err, boltkv.ErrInUse) {
 				return fmt.Errorf("a server runs on %s: stop it first, and continue only if its cluster has no leader", dir)
 			}

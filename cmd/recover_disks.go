@@ -13,6 +13,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/diskset"
+	"weed/internal/disk/ownership"
 	"weed/internal/disk/vfs"
 	"weed/internal/meta/group"
 	"weed/internal/meta/kv/boltkv"
@@ -40,6 +41,17 @@ func recoverDisks(cmd *cobra.Command, list string, agree func() error) error {
 	if set.IsNew() {
 		return errors.New("-disks: no directory has a store of weed server -disks: mount the disks, or correct the list")
 	}
+	var disks []ownership.Tree
+	for i := range set.Count() {
+		if set.At(i) != "" { // another disk may hang
+			disks = append(disks, ownership.Tree{Dir: set.Path(i)})
+		}
+	}
+	return ownership.Preserve(func() error { return recoverSet(cmd, set, agree) }, disks...)
+}
+
+// recoverSet is recoverDisks for disks that have a store.
+func recoverSet(cmd *cobra.Command, set *diskset.Set, agree func() error) error {
 	if set.InUse() {
 		return errors.New("a server runs on these disks: stop it first, and continue only if its cluster has no leader")
 	}

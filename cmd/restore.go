@@ -12,6 +12,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
+	"weed/internal/disk/ownership"
 	"weed/internal/ops/backup"
 	"weed/internal/ops/backup/repo"
 	"weed/internal/ops/backup/target"
@@ -168,7 +169,7 @@ func (f *restoreFlags) run(cmd *cobra.Command) error {
 func (f *restoreFlags) intoDir(cmd *cobra.Command, s *backup.Source) (string, error) {
 	given, err := f.masters.login.Find()
 	if err == nil {
-		err = s.RestoreDir(cmd.Context(), f.dir, given)
+		err = ownership.Preserve(func() error { return s.RestoreDir(cmd.Context(), f.dir, given) }, ownership.Tree{Dir: f.dir})
 	}
 	if err != nil && !backup.IsLoss(err) {
 		return "", err

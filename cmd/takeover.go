@@ -10,6 +10,7 @@ import (
 
 	"weed/cmd/internal/cli"
 	"weed/cmd/internal/node"
+	"weed/internal/disk/ownership"
 	"weed/s3/signature"
 	"weed/takeover"
 )
@@ -56,7 +57,7 @@ func newTakeover() *cobra.Command {
 					cfg.Command += " -" + name + "=" + cli.ForShell(flag.Value.String())
 				}
 			}
-			return do(cmd.Context(), cfg)
+			return ownership.Preserve(func() error { return do(cmd.Context(), cfg) }, takeoverTrees(&cfg)...)
 		},
 	}
 	flags := command.Flags()
@@ -69,6 +70,16 @@ func newTakeover() *cobra.Command {
 	flags.BoolVar(&undo, "undo", false, "Put SeaweedFS's files back as they were. Newer writes are lost.")
 	flags.BoolVar(&finish, "finish", false, "Remove the files that only SeaweedFS needs. There is no way back afterwards.")
 	return command
+}
+
+// takeoverTrees returns the directories that a takeover changes.
+func takeoverTrees(cfg *takeover.Config) (trees []ownership.Tree) {
+	for _, dir := range append([]string{cfg.IdxDir, cfg.Filer}, cfg.Dirs...) {
+		if dir != "" {
+			trees = append(trees, ownership.Tree{Dir: dir})
+		}
+	}
+	return trees
 }
 
 func readTierKey(cfg *takeover.Config) error {

@@ -60,6 +60,14 @@ func (u *StoreURL) Check(secret *SecretFlag) error {
 	return nil
 }
 
+// Dir returns the directory of an embedded store, or "" for any other store.
+func (u *StoreURL) Dir() string {
+	if strings.Contains(u.Text, "://") {
+		return ""
+	}
+	return u.Text
+}
+
 // keywordList matches the other form of libpq's connection strings, such as "host=db user=weed".
 var keywordList = regexp.MustCompile(`^\s*\w+\s*=|password\s*=`)
 
