@@ -14,6 +14,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The {{ $labels.kind }} process at port {{ $labels.port }} of {{ $labels.instance }} does not respond. Check the disk {{ $labels.disk }} with disk.list."
+      - alert: WeedCertificateExpires
+        expr: weed_certificate_expiry_timestamp_seconds - time() < clamp_max(weed_certificate_lifetime_seconds / 4, 14 * 86400)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The certificate {{ $labels.file }} of {{ $labels.instance }} expires soon. Put a renewed certificate into that file."
+      - alert: WeedCertificateExpired
+        expr: weed_certificate_expiry_timestamp_seconds < time()
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The certificate {{ $labels.file }} of {{ $labels.instance }} has expired, so connections fail. Put a renewed certificate into that file."
       - alert: WeedNoLeader
         expr: absent(weed_master_leading == 1) # also when no master answers
         for: 30s

@@ -27,6 +27,9 @@ func (f *TLSFlags) Register(flags *pflag.FlagSet, prefix, of, certificate string
 		"instead of the system's.")
 }
 
+// CAFile returns the file of the authorities, or "".
+func (f *TLSFlags) CAFile() string { return f.caFile }
+
 // Read returns the settings, nil for a connection that is not encrypted.
 func (f *TLSFlags) Read() (*tls.Config, error) {
 	switch {

@@ -80,6 +80,7 @@ func (f *nodeFlags) protection(roles []string) (*protection, error) {
 	g := cmp.Or(listed, p.guard)
 	p.guard = g
 	g.Brake, g.Failures = auth.NewBrake(), new(failures.Tally)
+	g.Certificates = &p.files.expiry
 	g.ReadTokens = f.readTokens || settings.Keys.ReadBlobs != ""
 	g.ListBinds = listed != nil && settings.WhiteList+settings.Closes != "" // SeaweedFS wants the address and the token
 	var originsErr error

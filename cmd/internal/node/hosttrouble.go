@@ -16,13 +16,14 @@ import (
 func (n node) reportHostTrouble(ctx context.Context, c *client.Client, masters []string) {
 	shortage := memlimit.Shortage{Least: n.leastMemory}
 	for turn := 0; pause.For(ctx, n.pulse); {
-		report := wire.HostTrouble{Host: n.ip, Process: os.Getpid(), OpenSecret: secret.OpenFile()}
+		report := wire.HostTrouble{Host: n.ip, Process: os.Getpid(), OpenSecret: secret.OpenFile(),
+			Certificates: dueCertificates(n.guard.Certificates, time.Now())}
 		if limit := MemoryLimit(); limit > 0 && os.Getenv("GOMEMLIMIT") == "" { // with the variable, more memory would change nothing
 			if needed := shortage.Needed(memlimit.ReadHeap(), limit); needed > 0 {
 				report.MemoryBytes, report.NeededBytes = uint64(limit), needed
 			}
 		}
-		if report.OpenSecret == "" && report.NeededBytes == 0 {
+		if report.OpenSecret == "" && report.NeededBytes == 0 && len(report.Certificates) == 0 {
 			continue
 		}
 		within, cancel := context.WithTimeout(ctx, time.Second)

@@ -5,6 +5,7 @@ import (
 	"os"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/security/certexpiry"
 )
 
 const certificateKept = "the certificate was not reloaded: the previous one stays in effect"
@@ -13,6 +14,7 @@ const certificateKept = "the certificate was not reloaded: the previous one stay
 type reloader struct {
 	certificates []*certificateLoader
 	identities   *identityLoader // nil without -s3.config
+	expiry       certexpiry.Set  // of these certificates, and of those for the database
 	// isChild is set in the child processes of -disks.
 	isChild bool
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weed/cmd/internal/cli"
+	"weed/internal/security/certexpiry"
 )
 
 // certificateRetry is the interval at which files that have failed to load are read again although they look unchanged.
@@ -125,6 +126,9 @@ func (r *reloader) tlsConfig(files serverFiles) (*tls.Config, error) {
 			return nil, err
 		}
 		i, r.certificates = len(r.certificates), append(r.certificates, l)
+		r.expiry.Add(func() []certexpiry.Validity {
+			return append(certexpiry.OfChain(files.cert, l.chain()), validityOfAuthorities(files.clientCA)...)
+		})
 	}
 	l := r.certificates[i]
 	return &tls.Config{GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return l.current() }}, nil

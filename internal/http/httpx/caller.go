@@ -116,10 +116,15 @@ func (g *Guard) WrongLogin(ctx *fasthttp.RequestCtx) Caller {
 
 // Register adds the count of wrong logins to a server's metrics. Servers of one process may share a registry.
 func (g *Guard) Register(r prometheus.Registerer) {
-	if g == nil || g.Brake == nil {
-		return
+	register := func(c prometheus.Collector) {
+		if err := r.Register(c); err != nil && !errors.As(err, &prometheus.AlreadyRegisteredError{}) {
+			panic(err) // only for a malformed name
+		}
 	}
-	if err := r.Register(g.Brake); err != nil && !errors.As(err, &prometheus.AlreadyRegisteredError{}) {
-		panic(err) // only for a malformed name
+	if g != nil && g.Brake != nil {
+		register(g.Brake)
+	}
+	if g != nil && g.Certificates != nil {
+		register(g.Certificates)
 	}
 }

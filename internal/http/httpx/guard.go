@@ -13,6 +13,7 @@ import (
 	"weed/internal/cluster/failures"
 	"weed/internal/security/audit"
 	"weed/internal/security/auth"
+	"weed/internal/security/certexpiry"
 	"weed/internal/security/trust"
 )
 
@@ -40,6 +41,8 @@ type Guard struct {
 
 	AccessLog *audit.Log      // nil = there is no access log
 	Failures  *failures.Tally // nil = failed requests are not counted
+
+	Certificates *certexpiry.Set // of the whole process; nil = their expiry is not reported
 }
 
 // guardedPaths need a listed address with any method.

@@ -34,11 +34,16 @@ type Certificate struct {
 //
 // An authority signs it, whose certificate is in the same file: some clients take no certificate that signs itself from a server.
 func Write(dir string, others ...net.IP) (*Certificate, error) {
-	authority, authorityKey, err := sign(&x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true}, nil, nil)
+	return WriteValid(dir, time.Now().Add(-time.Hour), time.Now().Add(time.Hour), others...)
+}
+
+// WriteValid is Write for another period of validity.
+func WriteValid(dir string, from, to time.Time, others ...net.IP) (*Certificate, error) {
+	authority, authorityKey, err := sign(&x509.Certificate{Subject: pkix.Name{CommonName: "test authority"}, IsCA: true, NotBefore: from, NotAfter: to}, nil, nil)
 	if err != nil {
 		return nil, err
 	}
-	server := &x509.Certificate{Subject: pkix.Name{CommonName: "test"}, IPAddresses: others}
+	server := &x509.Certificate{Subject: pkix.Name{CommonName: "test"}, IPAddresses: others, NotBefore: from, NotAfter: to}
 	for i := range byte(9) {
 		server.IPAddresses = append(server.IPAddresses, net.IPv4(127, 0, 0, i+1))
 	}
@@ -70,7 +75,6 @@ func sign(text, issuer *x509.Certificate, issuerKey *ecdsa.PrivateKey) (*x509.Ce
 		issuer, issuerKey = text, key
 	}
 	text.SerialNumber, text.BasicConstraintsValid = big.NewInt(time.Now().UnixNano()), true
-	text.NotBefore, text.NotAfter = time.Now().Add(-time.Hour), time.Now().Add(time.Hour)
 	signed, err := x509.CreateCertificate(rand.Reader, text, issuer, key.Public(), issuerKey)
 	if err != nil {
 		return nil, nil, err

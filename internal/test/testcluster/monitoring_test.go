@@ -22,6 +22,7 @@ import (
 
 	"weed/internal/http/httpx"
 	"weed/internal/test/need"
+	"weed/internal/test/testcert"
 	"weed/internal/wire"
 	"weed/master"
 )
@@ -135,7 +136,18 @@ func TestMonitoring(t *testing.T) {
 	_, port, _ := net.SplitHostPort(gateway)
 	c.StartMasters(3)
 	v := c.StartVolume("-max=20")
-	f := c.StartFiler("-s3", "-s3.port="+port, "-s3.buckets=photos")
+	certDir := t.TempDir()
+	issue := func(daysLeft int) *testcert.Certificate {
+		cert, err := testcert.WriteValid(certDir, time.Now().AddDate(0, 0, daysLeft-90), time.Now().AddDate(0, 0, daysLeft))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return cert
+	}
+	cert := issue(15)
+	_, websitePort, _ := net.SplitHostPort(FreeAddr(t))
+	f := c.StartFiler("-s3", "-s3.port="+port, "-s3.buckets=photos",
+		"-s3.website.port="+websitePort, "-s3.website.cert="+cert.CertFile, "-s3.website.key="+cert.KeyFile)
 	until := func(status int, method, url, body string) {
 		t.Helper()
 		WaitFor(t, method+" "+url, func() error { return Do(method, url, body).Want(status) })
@@ -188,6 +200,11 @@ func TestMonitoring(t *testing.T) {
 		}
 	}
 	fire("WeedMetadataAtRisk") // the embedded store has one copy, and a volume has two
+	issue(13)
+	fire("WeedCertificateExpires")
+	issue(-1)
+	fire("WeedCertificateExpired")
+	issue(90)
 	until(200, "POST", c.Masters[0].URL(wire.PathBackupStatus), `{"intervalSeconds":60}`)
 	longer.Restart()
 	machine.lose(3)
