@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"errors"
@@ -14,7 +15,7 @@ import (
 // prepare settles what Raft will find in the directory, before it starts: a server on its own is
 // bootstrapped, a lone voter that changed its address is moved to the new one. It returns the configuration, an
 // empty one if there is none yet.
-func (j *joiner) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM) (raft.Configuration, error) {
+func (j *joiner) prepare(ctx context.Context, rc raft.Config, transport raft.Transport, fsm raft.FSM) (raft.Configuration, error) {
 	none := raft.Configuration{}
 	owner, err := j.store.disk.ownID()
 	if err != nil {
@@ -31,6 +32,11 @@ func (j *joiner) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM)
 	stored := none
 	if hasState {
 		if stored, err = storedConfiguration(j.cfg.Dir, j.store.disk, rc, transport); err != nil {
+			return none, err
+		}
+	}
+	if len(stored.Servers) > 0 {
+		if err := j.loadAddresses(ctx, owner); err != nil {
 			return none, err
 		}
 	}
@@ -69,7 +75,22 @@ func (j *joiner) prepare(rc raft.Config, transport raft.Transport, fsm raft.FSM)
 			return none, err
 		}
 	}
-	return stored, j.ownDirectory()
+	if slices.Equal(votersOf(stored), []string{j.cfg.ID}) {
+		err = j.store.forgotten.clear()
+	}
+	return stored, errors.Join(err, j.ownDirectory())
+}
+
+// loadAddresses prepares for what the earlier addresses of the directory mean. A detached directory needs no probe, because it is known to
+// be a copy.
+func (j *joiner) loadAddresses(ctx context.Context, owner string) error {
+	if detached, err := j.store.forgotten.load(ctx, owner); detached || err != nil {
+		return err
+	}
+	if err := j.store.mover.load(owner); err != nil {
+		return fmt.Errorf("record the former address in %s: %w", j.cfg.Dir, err)
+	}
+	return nil
 }
 
 // ownDirectory records the present address as the one under which the directory was last used.

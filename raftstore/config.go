@@ -51,6 +51,11 @@ type Config struct {
 	Meet    func(address, cluster string)
 	Claimed func(by, cluster string)
 	Admit   func(version int) error
+	// MoveTimeout is how long the former address of a directory must be silent before the directory counts as moved (default 15 s).
+	MoveTimeout time.Duration
+	// Refused is called once, with a *CopyError, if the directory is a copy of a running server's directory. The Store then takes no part
+	// in any cluster, and should be closed. Refused must not block. Nil logs the error.
+	Refused func(error)
 	// Fault is for tests. It is called before each read and write of Raft's stores, and may block or return their error.
 	Fault func(write bool) error
 	// Logger takes what Raft says. Nil discards it.
@@ -100,12 +105,16 @@ func (c Config) withDefaults() (Config, error) {
 	set(&c.Timeouts.Election, c.Timeouts.Heartbeat)
 	set(&c.Timeouts.Lease, c.Timeouts.Heartbeat*4/5)
 	set(&c.Timeouts.Request, 5*time.Second)
+	set(&c.MoveTimeout, 15*time.Second)
 	set(&c.LongAbsence, 10*time.Minute)
 	if c.SnapshotEvery == 0 {
 		c.SnapshotEvery = 8192
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	if logger := c.Logger; c.Refused == nil {
+		c.Refused = func(err error) { logger.Error("raft: this server takes no part in its cluster", "error", err) }
 	}
 	if c.Cluster == nil {
 		c.Cluster = func() string { return "" }

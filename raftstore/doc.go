@@ -54,6 +54,11 @@
 // configuration to its new address. Any other change of address without peers is refused with a
 // *AddressChangedError that says what to do.
 //
+// # Copies
+//
+// A server at a new address first makes sure that its directory is not a copy of a running server's directory (move.go). Detach turns the
+// copies of a cluster's directories into a cluster of their own (detach.go).
+//
 // # Who votes
 //
 // The number of voters is odd: see balance.go. The leader gives votes to members and takes them away so that as many as
@@ -105,7 +110,7 @@
 // The origin is drawn when a cluster is bootstrapped, or made anew of a survivor by Recover, and kept by all who join it. Servers of different
 // origins refuse each other's Raft traffic: two clusters that were formed apart, say because a lone master
 // was down when its new peers were started, would otherwise overwrite each other's log. Clusters that were founded at the same
-// addresses have the same origin, so servers also compare the founders (identity.go). Copies of one cluster's directories can't be told apart.
+// addresses have the same origin, so servers also compare the founders (identity.go). Copies of one cluster's directories have the same origin until they are detached.
 //
 // # Goroutines
 //

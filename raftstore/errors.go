@@ -66,3 +66,23 @@ func orUnknown(address string) string {
 	}
 	return address
 }
+
+// CopyError says that a directory is a copy of the directory of a running server.
+type CopyError struct {
+	Dir string
+	Of  string // the address of the original
+}
+
+func (e *CopyError) Error() string {
+	return fmt.Sprintf("%s is a copy of the directory of the server at %s, which is running", e.Dir, e.Of)
+}
+
+// OriginalPeerError says that the peers of a detached directory name a member of the cluster that it was copied from.
+type OriginalPeerError struct {
+	Dir  string
+	Peer string
+}
+
+func (e *OriginalPeerError) Error() string {
+	return fmt.Sprintf("%s was detached from its original, but the peers still name %s, which is a member of the original", e.Dir, e.Peer)
+}

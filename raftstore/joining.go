@@ -38,7 +38,7 @@ func (j *joiner) seekAdmission(ctx context.Context) {
 		added, err := j.admission(ctx)
 		// After a request to join that failed, being listed proves nothing: the entry may be taken back.
 		if added || err == nil && j.settled() {
-			if err := j.ownDirectory(); err != nil {
+			if err := errors.Join(j.ownDirectory(), j.store.forgotten.clear()); err != nil {
 				j.logger.Warn("raft: the next start may not know this server's last address", "error", err)
 			}
 			return
@@ -261,9 +261,13 @@ func (j *joiner) survey(ctx context.Context, own admitReply) (replies []admitRep
 			answers <- answer{address, reply, err}
 		}()
 	}
+	var copied error
 	for range asked {
 		a := <-answers
 		known := func(r admitReply) bool { return r.ID == a.reply.ID }
+		if a.err == nil { // the original may have been silent at the start
+			copied = cmp.Or(copied, j.store.mover.checkResponder(ctx, a.address, &a.reply))
+		}
 		switch {
 		case a.err != nil:
 			silent = append(silent, whySilent(a.address, a.err))
@@ -274,6 +278,10 @@ func (j *joiner) survey(ctx context.Context, own admitReply) (replies []admitRep
 		default:
 			replies = append(replies, a.reply)
 		}
+	}
+	if copied != nil {
+		j.store.mover.refuse(copied)
+		return nil, nil, copied
 	}
 	slices.Sort(silent)
 	return replies, silent, odd

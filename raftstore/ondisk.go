@@ -88,7 +88,7 @@ type onDisk struct {
 
 // OpenOnDisk is Open for a DiskMachine. Even a server without peers founds its cluster only after the call has returned.
 //
-// Errors: ErrConfig, ErrDamaged, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
+// Errors: ErrConfig, ErrDamaged, ErrFormat, *AddressChangedError, *OriginalPeerError, or those of the disk. The Listener is closed on error.
 func OpenOnDisk(cfg DiskConfig, machine DiskMachine) (*Store, error) {
 	return open(cfg.Config, func(s *Store, _ *logBridge) (_ raft.FSM, err error) {
 		cfg.Config = s.cfg

@@ -109,13 +109,18 @@ func (d *disk) remains(dir string, logger *slog.Logger) (found Remains, err erro
 
 // recover applies the whole log, calls before, and then makes id the only member. An error of before is returned as it is.
 func (d *disk) recover(id string, logger *slog.Logger, fsm raft.FSM, before func() error) error {
+	return d.rewrite(id, []string{id}, logger, fsm, before)
+}
+
+// rewrite is recover with any list of voters. id is the id of the directory.
+func (d *disk) rewrite(id string, voters []string, logger *slog.Logger, fsm raft.FSM, before func() error) error {
 	var refused error
 	rc, transport := offline(id, logger)
 	last := survivor{fsm, func() error {
 		refused = before()
 		return refused
 	}}
-	err := raft.RecoverCluster(rc, last, d.logs, d.stable, d.snapshots, transport, configurationOf([]string{id}))
+	err := raft.RecoverCluster(rc, last, d.logs, d.stable, d.snapshots, transport, configurationOf(voters))
 	if refused != nil || err == nil {
 		return refused
 	}

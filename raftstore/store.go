@@ -52,6 +52,8 @@ type Store struct {
 	seats      *seats
 	turns      *turns
 	identity   *identityKeeper
+	mover      *mover
+	forgotten  *forgotten
 
 	// readyTerm is the term in which this server, as leader, has applied all that was committed before.
 	readyTerm atomic.Uint64
@@ -82,7 +84,8 @@ type part struct {
 // a leader may come later, or never while a majority is missing. machine must be empty: it is brought to the
 // state of the last snapshot before Open returns, and to that of the log once there is a leader.
 //
-// Errors: ErrConfig, ErrDamaged, ErrInUse, ErrFormat, *AddressChangedError, or those of the disk. The Listener is closed on error.
+// Errors: ErrConfig, ErrDamaged, ErrInUse, ErrFormat, *AddressChangedError, *OriginalPeerError, or those of the disk.
+// The Listener is closed on error.
 func Open(cfg Config, machine StateMachine) (*Store, error) {
 	return open(cfg, func(s *Store, bridge *logBridge) (fsm raft.FSM, err error) {
 		s.words, s.health = mastersWords, newHealth(&s.cfg, logName, nil)
@@ -112,9 +115,9 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	p := part{&s.settings, s}
 	s.joiner, s.messenger, s.attendance, s.balancer = &joiner{part: p}, &messenger{part: p, idle: map[string]net.Conn{}}, newAttendance(p), &balancer{part: p}
 	s.office, s.timer, s.salvage, s.seats = newOffice(p), &electionTimer{part: p}, &salvage{part: p}, &seats{part: p}
-	s.turns, s.identity = &turns{part: p}, &identityKeeper{part: p}
+	s.turns, s.identity, s.mover, s.forgotten = &turns{part: p}, &identityKeeper{part: p}, newMover(p), &forgotten{part: p}
 	s.pacer = &idlePacer{tick: s.tick(), closing: ctx.Done(), followers: map[raft.ServerID]acknowledged{}}
-	s.stream.admit, s.stream.verify = s.messenger.serveAdmission, s.identity.verify
+	s.stream.admit, s.stream.verify, s.stream.allow = s.messenger.serveAdmission, s.identity.verify, s.forgotten.check
 	bridge := &logBridge{to: cfg.Logger, name: "raft"}
 	s.transport = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: s.stream, MaxPool: 3, Timeout: cfg.Timeouts.Request, Logger: bridge, MsgpackUseNewTimeFormat: true,
@@ -147,12 +150,9 @@ func open(cfg Config, attach func(*Store, *logBridge) (raft.FSM, error)) (_ *Sto
 	}
 	s.recovered.Store(recovered != "")
 	rc := s.raftConfig(bridge)
-	stored, err := s.joiner.prepare(*rc, s.transport, fsm)
+	stored, err := s.joiner.prepare(ctx, *rc, s.transport, fsm)
 	if err != nil {
 		return nil, err
-	}
-	if cfg.Seat.Name == "" || len(stored.Servers) == 0 {
-		close(s.stream.seated)
 	}
 	s.gate = gate{s, make(chan raft.RPC)}
 	votes := voting{NetworkTransport: s.transport, sick: s.office.isSick, again: cfg.Timeouts.Heartbeat * 7 / 10, closing: ctx.Done(), confirmed: &s.confirmed,
@@ -233,7 +233,6 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 		s.followLeadership(ctx, observations)
 	})
 	s.background.Go(func() { s.timer.watchLeader(ctx) })
-	s.background.Go(func() { s.attendance.attend(ctx) })
 	s.background.Go(func() { s.office.watchOffice(ctx) })
 	if s.onDisk != nil {
 		s.background.Go(func() { s.onDisk.checkpointRegularly(ctx) })
@@ -245,8 +244,16 @@ func (s *Store) run(ctx context.Context, stored raft.Configuration) {
 	}
 	s.keepQuiet(ctx, len(stored.Servers))
 	s.stream.start()
+	s.mover.whenVerified(ctx, idsOf(stored), func() { s.takePart(ctx, stored) })
+}
+
+// takePart starts the work that involves other servers.
+func (s *Store) takePart(ctx context.Context, stored raft.Configuration) {
+	s.background.Go(func() { s.attendance.attend(ctx) })
 	if s.cfg.Seat.Name != "" && len(stored.Servers) > 0 {
 		s.background.Go(func() { s.seats.confirm(ctx, votersOf(stored)) })
+	} else {
+		close(s.stream.seated)
 	}
 	if len(s.peers) > 1 || s.onDisk != nil {
 		s.background.Go(func() { s.joiner.seekAdmission(ctx) })
@@ -298,7 +305,7 @@ func (s *Store) ID() string { return s.cfg.ID }
 // IsLeader says whether this server believes that it leads. It may have been deposed a moment ago; a
 // proposal or VerifyLeader tells for sure.
 func (s *Store) IsLeader() bool {
-	return s.raft.State() == raft.Leader && s.raft.CurrentTerm() != s.office.silenced.Load()
+	return s.raft.State() == raft.Leader && s.raft.CurrentTerm() != s.office.silenced.Load() && s.mover.isVerified()
 }
 
 // Term returns the number of Raft's present term, which grows with every election. A server that leads now and
@@ -308,6 +315,9 @@ func (s *Store) Term() uint64 { return s.raft.CurrentTerm() }
 // Leader returns the advertised host:port of the leader as far as this server knows; false while there is
 // none.
 func (s *Store) Leader() (string, bool) {
+	if !s.mover.isVerified() { // a lone voter elects itself at once
+		return "", false
+	}
 	_, known := s.raft.LeaderWithID()
 	id := string(known)
 	// A server that can't store a term does not learn of the next leader from Raft.

@@ -35,11 +35,12 @@ type stream struct {
 	timeout   time.Duration                     // to name the channel
 	admit     func(conn net.Conn) (again bool)  // serves a request of channelAdmit
 	verify    func(string, time.Duration) error // refuses an address at which another cluster runs
+	allow     func(address string) error        // refuses an address without connecting to it
 	receive   func(conn net.Conn)               // serves a connection of channelState; nil refuses it
 	origin    atomic.Pointer[origin]            // only servers of this origin reach Raft; nil: none do
 	raftIn    chan net.Conn                     // to raft.NetworkTransport
 	quiet     <-chan struct{}                   // closed when connections may go there
-	seated    chan struct{}                     // closed when this directory may take part in Raft: see Seat
+	seated    chan struct{}                     // closed when this directory may take part in Raft: see Seat and mover
 	strangers chan struct{}                     // semaphore
 	done      chan struct{}                     // closed by Close
 	wg        sync.WaitGroup                    // accept loop and accepted connections
@@ -149,6 +150,9 @@ func (s *stream) Dial(address raft.ServerAddress, timeout time.Duration) (net.Co
 }
 
 func (s *stream) dialChannel(address string, channel byte, timeout time.Duration) (net.Conn, error) {
+	if err := s.allow(address); err != nil {
+		return nil, err
+	}
 	if channel != channelAdmit && !s.awaitSeat(timeout) {
 		return nil, fmt.Errorf("dial %s: too few voters have confirmed that this directory is current", address)
 	}
