@@ -24,6 +24,7 @@ import (
 	"weed/master/internal/leadership"
 	"weed/master/internal/node"
 	"weed/master/internal/submit"
+	"weed/master/internal/term"
 	"weed/master/state"
 	"weed/raftstore"
 )
@@ -215,7 +216,7 @@ func newOnClock(cfg Config, deps Deps, clock async.Clock) (*Master, error) {
 }
 
 // Run serves until ctx ends, then answers the requests under way, ends what it has started and returns nil.
-// Any other return is a failure to start or of the listener. A Master runs once.
+// Any other return is a failure to start or of the listener, or a *raftstore.CopyError. A Master runs once.
 func (m *Master) Run(ctx context.Context) (err error) {
 	ln := m.deps.Listener
 	if ln == nil {
@@ -243,9 +244,17 @@ func (m *Master) Run(ctx context.Context) (err error) {
 	m.node.Orders, m.node.Probes = orders, m.node.Client
 	defer func() { err = errors.Join(err, orders.Close()) }()
 
+	ctx, stop := context.WithCancelCause(ctx)
+	defer func() {
+		if refusal, ok := errors.AsType[*raftstore.CopyError](context.Cause(ctx)); ok {
+			err = errors.Join(refusal, err)
+		}
+		stop(nil)
+	}()
 	m.node.Store, err = raftstore.Open(raftstore.Config{
 		Dir: raftDir(m.cfg.MetaDir), ID: m.cfg.Address, Peers: m.cfg.Peers, Listener: mux.Raft(), Dial: m.dialRaft,
 		Logger: m.node.Log, WaitForAll: m.cfg.WaitForPeers, NeverVotes: m.cfg.NeverVotes, Seat: m.cfg.Seat,
+		MoveTimeout: term.SilentPulses * m.cfg.Pulse, Refused: stop,
 		Cluster: func() string { return m.node.ClusterID().String() }, Meet: m.node.Lineage.Meet, Claimed: m.node.Lineage.Claimed, Admit: m.node.Lineage.Admit,
 	}, m.node.Machine)
 	if err != nil {

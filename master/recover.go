@@ -18,6 +18,7 @@ import (
 type Survivor struct {
 	raftstore.Remains
 	Cluster      string // the id of the cluster
+	Store        string // the id of the store that the cluster serves
 	LastKey      blob.Key
 	LastVolumeID blob.VolumeID
 	Volumes      int
@@ -37,6 +38,8 @@ func survivorOf(found raftstore.Remains, machine *state.Machine) Survivor {
 		Servers: view.ServerCount(), KeyChanges: keys.Revision}
 	id, _ := machine.ClusterID()
 	s.Cluster = clusterid.ID(id).String()
+	store, _ := machine.Lines()
+	s.Store = store.String()
 	s.Copies = map[string][]blob.VolumeID{}
 	for v := range view.Volumes() {
 		for _, member := range v.Members {

@@ -103,7 +103,7 @@ func TestCopyOfARunningServer(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	if err := s.Run(ctx); err == nil || !strings.Contains(err.Error(), ".weed.id") || !strings.Contains(err.Error(), "there:2") {
+	if err := s.Run(ctx); err == nil || !strings.Contains(err.Error(), "weed detach") || !strings.Contains(err.Error(), "there:2") {
 		t.Fatal(err)
 	}
 	select {
@@ -120,7 +120,8 @@ func TestCopyOfARunningServer(t *testing.T) {
 func TestRefusedServerSpeaksToNoOther(t *testing.T) {
 	disk, master, peer := vfs.NewMem(), newFakeMaster(t), newFakeMaster(t)
 	master.answer(func(wire.Heartbeat) (wire.HeartbeatReply, int) { return wire.HeartbeatReply{}, http.StatusConflict })
-	n := at(t, disk, master, freeport.Addr(t))
+	address := freeport.Addr(t)
+	n := at(t, disk, master, address)
 	master.await(t, 2, anyBeat)
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -143,7 +144,22 @@ func TestRefusedServerSpeaksToNoOther(t *testing.T) {
 	master.answer(func(wire.Heartbeat) (wire.HeartbeatReply, int) {
 		return wire.HeartbeatReply{}, http.StatusServiceUnavailable
 	})
+	n = at(t, disk, master, address)
+	reach()
+
+	// At a new address the server may be a copy, and its peers those of the original.
+	n.stop()
 	n = at(t, disk, master, freeport.Addr(t))
+	master.await(t, master.count()+2, anyBeat)
+	select {
+	case <-n.beat.Judged():
+		t.Error("a server with a new address may connect to its peers without a master")
+	default:
+	}
+	if found := n.node.AddressOf("peer:1"); found == "peer:1" {
+		t.Error("a server with a new address forwards requests to its peers without a master")
+	}
+	master.answer(func(wire.Heartbeat) (wire.HeartbeatReply, int) { return wire.HeartbeatReply{}, 200 })
 	reach()
 }
 

@@ -166,17 +166,12 @@ func (s *Server) Run(ctx context.Context) error {
 		if copyOf != "" {
 			// It must not stay: to the other servers it has the name of the original, whose connections it would replace, and
 			// when the original is restarted it would take its place with what is old.
-			err = errors.Join(copyError(copyOf), err)
+			err = errors.Join(&clusterid.CopyError{Of: copyOf}, err)
 		}
 		if name = otherName; name == "" || err != nil || ctx.Err() != nil {
 			return errors.Join(err, s.node.Client.Close(), s.reporting.Close(), s.proxying.Close())
 		}
 	}
-}
-
-func copyError(of string) error {
-	return fmt.Errorf("the directories are copied from the volume server at %s, which is running. To make this a server of its own, delete the file "+
-		".weed.id in each of them; to move that server here, stop it first and copy them again", of)
 }
 
 // runAs is Run for as long as the server keeps its name: that of its directories, unless the masters have given it one.

@@ -36,12 +36,20 @@ type Appeal struct {
 	Missed []string `json:"missed,omitempty"`
 	// Brought says that the operator has given the server only other masters than it had.
 	Brought bool `json:"brought,omitempty"`
+	// Configured is set by a volume server. It has the addresses of -master, except the one at which these masters have responded.
+	// Clusters of masters may keep these names when their own addresses change.
+	Configured *[]string `json:"configured,omitempty"`
+	// Aliases are other ids under which volume servers may know the server's store: those of the clusters of masters that it has had.
+	Aliases []clusterid.Line `json:"aliases,omitempty"`
 	// Settled says that masters of its own store have accepted the volume server since its start.
 	Settled bool `json:"settled,omitempty"`
 	// OlderName and OlderIdentity are set by a volume server whose directories were last pinned by a release up to 0.7.0.
 	OlderName     string `json:"olderName,omitempty"`
 	OlderIdentity string `json:"olderIdentity,omitempty"`
 }
+
+// MaxAliases bounds the aliases that one server reports.
+const MaxAliases = 16
 
 // AppealVerdict has either of its fields.
 type AppealVerdict struct {

@@ -234,6 +234,8 @@ type Heartbeat struct {
 	// Fellows is Fellows.Hash as the server has heard it last, 0 for never. Memory comes with a full heartbeat.
 	Fellows uint64  `json:"fellows,omitempty"`
 	Memory  *Memory `json:"memory,omitempty"`
+	// Aliases come with a full heartbeat: see Appeal.Aliases.
+	Aliases []clusterid.Line `json:"aliases,omitempty"`
 	// Shards is a hash of the server's list at PathShards, never 0. A server that sends none can't hold shards or coded copies.
 	Shards uint64 `json:"shards,omitempty"`
 	// Columns says that the server can hold columns, unlike releases up to 0.6.0.

@@ -8,3 +8,11 @@ func (m *Machine) Supersede(id ClusterID) {
 	m.live.cluster = id
 	m.announce()
 }
+
+// Detach is Supersede for the state of a copy that becomes a store of its own. The state no longer serves a store that it has taken over.
+func (m *Machine) Detach(id ClusterID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.live.cluster, m.live.inherited = id, 0
+	m.announce()
+}

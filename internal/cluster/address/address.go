@@ -60,3 +60,13 @@ func addressesOf(ctx context.Context, lookup Lookup, host string) []netip.Addr {
 	}
 	return ips
 }
+
+// Replaces reports whether a cluster with these members has the place of a former cluster of some size, whose own addresses no longer count.
+// The caller has reached the cluster at one configured address. All other configured addresses must lead to members too, or else the
+// former cluster may still run there.
+func Replaces(ctx context.Context, lookup Lookup, members []string, formerSize int, otherAddresses []string) bool {
+	return len(members) >= formerSize && !slices.ContainsFunc(otherAddresses, func(configured string) bool {
+		_, isMember := Find(ctx, lookup, configured, members)
+		return !isMember
+	})
+}

@@ -20,6 +20,9 @@ type Pinned struct {
 	Store   clusterid.Line `json:"store,omitempty"` // releases up to 0.7.0 write none
 }
 
+// NoAddress is the last address in the file of a directory that was detached from its original.
+const NoAddress = "-"
+
 // Line returns the store of the directory, or 0 if it has none.
 func (p Pinned) Line() clusterid.Line { return cmp.Or(p.Store, clusterid.LineOf(p.Cluster)) }
 

@@ -160,7 +160,7 @@ func TestCopyOfADirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	duplicate.Process.Restart() // it may have ended before it answers
-	if code := duplicate.Wait(); code != 1 || !strings.Contains(duplicate.Log(), ".weed.id") || !strings.Contains(duplicate.Log(), original.Addr) {
+	if code := duplicate.Wait(); code != 1 || !strings.Contains(duplicate.Log(), "weed detach") || !strings.Contains(duplicate.Log(), original.Addr) {
 		t.Fatal(code, duplicate.Log())
 	}
 	c.served(1)

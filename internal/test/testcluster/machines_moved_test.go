@@ -98,13 +98,16 @@ func TestMovedStoreKeepsOutOfTheStoreAtItsFormerAddresses(t *testing.T) {
 	fill("/stayed")
 
 	start(&moved)
-	for _, refusal := range []string{"masters disagree.*at the former addresses", "members disagree.*at the former addresses", "replication: no connection.*409 Conflict"} {
+	for _, refusal := range []string{"masters disagree.*at the former addresses", "members disagree.*at the former addresses"} {
 		testcluster.WaitFor(t, "the moved store is refused", func() error {
 			if !regexp.MustCompile(refusal).MatchString(moved.all[0].Log() + moved.all[1].Log() + moved.all[2].Log()) {
 				return fmt.Errorf("no log has %q", refusal)
 			}
 			return nil
 		})
+	}
+	if log := moved.all[0].Log() + moved.all[1].Log() + moved.all[2].Log(); strings.Contains(log, "409 Conflict") {
+		t.Error("a volume server of the moved store has connected to a former address")
 	}
 	stayed.wantObjects(stayed.all[1].s3, "/stayed")
 	for _, m := range stayed.all {

@@ -45,7 +45,9 @@ func (api *Server) serveHeartbeat(ctx *fasthttp.RequestCtx) {
 	}
 	if t := api.leadership.Leading(); t != nil && heard {
 		reply.Leader = api.node.Cfg.Address
-		err = t.Registry.AnswerHeartbeat(&hb, &reply)
+		if err = t.Registry.AnswerHeartbeat(&hb, &reply); err == nil {
+			t.Stores.Strangers.AddAliases(hb.Aliases)
+		}
 	} else if leader, ok := api.node.Store.Leader(); ok && leader != api.node.Cfg.Address {
 		reply.Leader = leader
 	} else {

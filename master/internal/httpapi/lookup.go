@@ -126,7 +126,8 @@ func (api *Server) misses(ctx *fasthttp.RequestCtx, err error, how *passing) boo
 		api.passOn(ctx, how)
 		return true
 	}
-	if !errors.Is(err, node.ErrNotFound) || api.leadership.Leading() != nil {
+	// The records of a master that has moved may have the addresses of another store's servers.
+	if !errors.Is(err, node.ErrNotFound) && !api.node.Store.Moved() || api.leadership.Leading() != nil {
 		return false
 	}
 	api.passOn(ctx, how)

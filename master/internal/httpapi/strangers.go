@@ -17,14 +17,17 @@ import (
 	"weed/topology"
 )
 
+// maxConfiguredMasters bounds the names that an appeal makes the leader resolve.
+const maxConfiguredMasters = 64
+
 // serveAppeal answers wire.PathAppeal.
 func (h internalRoutes) serveAppeal(ctx *fasthttp.RequestCtx) {
 	var a wire.Appeal
 	if !h.api.readJSON(ctx, "appeal", &a) {
 		return
 	}
-	if a.Store == 0 || !isAddress(a.Server) {
-		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed appeal: it needs a store id, and the server's host:port")
+	if a.Store == 0 || !isAddress(a.Server) || a.Configured != nil && len(*a.Configured) > maxConfiguredMasters {
+		httpx.Error(ctx, fasthttp.StatusBadRequest, "malformed appeal: it needs a store id and the server's host:port, and may name up to 64 masters")
 	} else if verdict, err := h.Stores.Strangers.Appeal(&a); err != nil {
 		h.api.fail(ctx, err)
 	} else {

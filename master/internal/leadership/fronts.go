@@ -39,7 +39,7 @@ func (ls *Watcher) followFronts(ctx context.Context) {
 // newGateway returns the table with the address of a gateway, or "". So the masters still miss that gateway after they have all restarted.
 func newGateway(n *node.Node) *shared.Table[int, string] {
 	return shared.NewTable(n.Shared, shared.Kind[int, string]{
-		File: "gateway", OneWay: true,
+		File: "gateway", OneWay: true, NotCopied: true,
 		Merge:  func(own, theirs string) (string, bool) { return theirs, theirs != own },
 		Encode: func(_ string, only []string) ([]byte, error) { return []byte(only[0]), nil },
 		Decode: func(file []byte) (_ string, _ []string, err error) {

@@ -43,6 +43,7 @@ func (ls *Watcher) Run(ctx context.Context) {
 	watch.Go(func() { ls.followLeader(ctx) })
 	watch.Go(func() { ls.keepClock(ctx) })
 	watch.Go(func() { ls.followClock(ctx) })
+	watch.Go(func() { ls.awaitMove(ctx) })
 	jobs := async.Jobs{Clock: ls.node.Clock}
 	jobs.Start(func() { ls.leftovers.DeleteLeftovers(ctx) })
 	jobs.Start(func() { ls.followFronts(ctx) })
@@ -114,6 +115,9 @@ func (ls *Watcher) followLeadership(ctx context.Context) {
 			}
 			if err == nil {
 				err = ls.node.Lineage.InheritWanted(ctx)
+			}
+			if err == nil {
+				err = ls.forgetAddresses(ctx)
 			}
 			if err == nil {
 				current = ls.open(ctx, number)

@@ -83,3 +83,15 @@ func (n *Node) MeantServer(typed string) state.ServerID {
 	}
 	return n.Machine.Places().ServerAt(n.MeantAddress(typed))
 }
+
+// ForgetAddresses returns the commands after which no volume server has an address until it reports again. Lost servers get no requests
+// anyway, and keep their addresses for messages.
+func ForgetAddresses(m *state.Machine) (commands []state.Command[state.Place]) {
+	places := m.Places()
+	for s := range m.View().Servers() {
+		if places.AddressOf(s.ID) != state.Nowhere && LossIn(s) == NotLost {
+			commands = append(commands, state.SetPlace(s.ID, state.Place{Address: state.Nowhere, Identity: places.Of[s.ID].Identity}))
+		}
+	}
+	return commands
+}

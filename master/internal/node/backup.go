@@ -26,7 +26,7 @@ type backupReport struct {
 
 func newBackups(n *Node) Backups {
 	return Backups{node: n, Table: shared.NewTable(n.Shared, shared.Kind[int, backupReport]{
-		File: "backup.json", Merge: mergeBackups,
+		File: "backup.json", Merge: mergeBackups, NotCopied: true,
 		Encode: func(_ string, only []backupReport) ([]byte, error) { return json.Marshal(only[0]) },
 		Decode: func(file []byte) (string, []backupReport, error) {
 			only := make([]backupReport, 1)

@@ -125,7 +125,9 @@ func (rg *Controller) recordPlace(hb *wire.Heartbeat, before, at string) error {
 		return fmt.Errorf("record that server %s is at %s: %w", before, at, err)
 	}
 	view := rg.term.Machine.View()
-	rg.term.Log.Info("a volume server has moved", "from", before, "to", at, "volumes", view.VolumeCountOn(name))
+	if from := cmp.Or(strings.TrimPrefix(before, state.Nowhere), hb.URL); from != at {
+		rg.term.Log.Info("a volume server has moved", "from", from, "to", at, "volumes", view.VolumeCountOn(name))
+	}
 	peers := map[state.ServerID]bool{}
 	for v := range view.VolumesOn(name) {
 		for _, member := range v.Members {

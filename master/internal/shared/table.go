@@ -37,6 +37,8 @@ type Kind[K cmp.Ordered, E any] struct {
 
 	// OneWay says that the leader takes no entries from the other masters.
 	OneWay bool
+	// NotCopied says that the entries do not hold for a detached copy of the store.
+	NotCopied bool
 	// SavePulses is the number of heartbeat intervals between two saves. With 0, a master saves what it gets before it responds.
 	SavePulses int
 	// PerPage is how many entries fit into a request of 1 MiB. 0 stands for 1.

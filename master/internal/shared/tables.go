@@ -45,6 +45,7 @@ type Tables struct {
 type table interface {
 	Save() error
 	savePulses() int
+	detach(to clusterid.ID) error
 	serve(*Message) (Message, error)
 	catchUp(ctx context.Context, leader string) error
 }

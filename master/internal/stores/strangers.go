@@ -2,10 +2,12 @@ package stores
 
 import (
 	"maps"
+	"net"
 	"slices"
 	"sync"
 	"time"
 
+	"weed/internal/cluster/address"
 	"weed/internal/cluster/clusterid"
 	"weed/internal/cluster/problems"
 	"weed/internal/wire"
@@ -17,6 +19,9 @@ import (
 // maxStrangers bounds the refused servers that the status shows.
 const maxStrangers = 16
 
+// maxAliases bounds the aliases of the store that a leader remembers.
+const maxAliases = 4 * wire.MaxAliases
+
 // Strangers decides on the servers of other stores, and remembers those that it has refused.
 type Strangers struct {
 	term     *term.Term
@@ -24,6 +29,10 @@ type Strangers struct {
 
 	mu      sync.Mutex
 	refused map[string]refusedServer // by address
+	aliases []clusterid.Line         // of this store, as its volume servers have reported them
+
+	// hasOlderID says that the store id is from the directory of a release up to 0.7.0, so other servers may have another id. It needs deciding.
+	hasOlderID bool
 }
 
 type refusedServer struct {
@@ -38,7 +47,8 @@ type standing struct {
 	isBlank, isHeir bool
 	isWholeServer   bool // they are part of weed server
 	hasWanted       bool // the operator has named their store
-	knowsSender     bool // they await the server, or its directories own its name
+	knowsSender     bool // they await the server, its directories own its name, or its store id is an alias
+	areRecreated    bool // they have the names of the server's masters, but other addresses
 }
 
 type ruling int
@@ -51,7 +61,7 @@ const (
 
 func (s standing) rule(a *wire.Appeal) ruling {
 	// Otherwise these masters may be one of several that has lost its directory, or a trial at its address.
-	areSuccessors := !slices.ContainsFunc(a.Missed, func(master string) bool { return !slices.Contains(s.members, master) })
+	areSuccessors := s.areRecreated || !slices.ContainsFunc(a.Missed, func(master string) bool { return !slices.Contains(s.members, master) })
 	// A new weed server is a new store, and that is how the trial of a backup begins. A separate filer may just have been left running.
 	mayInherit := s.isBlank && !s.hasWanted && (!s.isWholeServer && !a.Metadata || slices.Contains(s.members, a.Beside))
 	switch {
@@ -84,6 +94,8 @@ func (s *Strangers) Appeal(a *wire.Appeal) (wire.AppealVerdict, error) {
 			if err := t.Lineage.Inherit(t.Ctx, a.Store, !a.Empty && !a.Metadata); err != nil {
 				return wire.AppealVerdict{}, err
 			}
+			s.hasOlderID = a.OlderName != ""
+			s.resetAliases(a.Aliases)
 		}
 	}
 	return wire.AppealVerdict{Store: t.Line()}, nil
@@ -93,13 +105,44 @@ func (s *Strangers) standing(a *wire.Appeal) standing {
 	t := s.term
 	record, isKnown := t.Machine.Server(state.ServerID(a.OlderName))
 	now := standing{isBlank: t.Lineage.IsBlank(), isHeir: t.Lineage.Inherited() != 0, isWholeServer: t.Cfg.IsWholeServer, hasWanted: t.Cfg.AcceptStore != 0}
-	// An heir has the id of the servers that it awaits.
-	now.knowsSender = isKnown && !node.HasReported(record) && !now.isHeir ||
-		a.OlderIdentity != "" && t.Owners.Of(state.ServerID(a.OlderName)) == a.OlderIdentity
+	// Masters that have taken over a reliable store id await only servers with that id.
+	now.knowsSender = isKnown && !node.HasReported(record) && (!now.isHeir || s.hasOlderID) ||
+		a.OlderIdentity != "" && t.Owners.Of(state.ServerID(a.OlderName)) == a.OlderIdentity ||
+		s.isAlias(a.Store) || slices.Contains(a.Aliases, t.Line())
 	for _, member := range t.Store.Members() {
 		now.members = append(now.members, member.ID)
 	}
+	now.areRecreated = a.Configured != nil && len(a.Missed) > 0 &&
+		address.Replaces(t.Ctx, net.DefaultResolver.LookupHost, now.members, len(a.Missed), *a.Configured)
 	return now
+}
+
+// AddAliases takes the aliases of the store from a volume server that the leader has accepted.
+func (s *Strangers) AddAliases(aliases []clusterid.Line) {
+	if len(aliases) == 0 { // as in nearly all heartbeats
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, line := range aliases[:min(len(aliases), wire.MaxAliases)] {
+		if !slices.Contains(s.aliases, line) {
+			s.aliases = append(s.aliases[max(len(s.aliases)+1-maxAliases, 0):], line)
+		}
+	}
+}
+
+// resetAliases is for masters that have just taken over a store.
+func (s *Strangers) resetAliases(aliases []clusterid.Line) {
+	s.mu.Lock()
+	s.aliases = nil
+	s.mu.Unlock()
+	s.AddAliases(aliases)
+}
+
+func (s *Strangers) isAlias(line clusterid.Line) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Contains(s.aliases, line)
 }
 
 // note remembers a refusal, and returns its sentences.

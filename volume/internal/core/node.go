@@ -11,6 +11,7 @@ import (
 	"weed/internal/blob"
 	"weed/internal/cluster/trustedtime"
 	"weed/internal/disk/iosched"
+	"weed/internal/disk/roster"
 	"weed/internal/disk/vfs"
 	"weed/internal/erasure"
 	"weed/internal/http/httpx"
@@ -54,6 +55,8 @@ type Node struct {
 	Shelf *erasure.Shelf
 
 	Places atomic.Pointer[wire.Places] // of other servers, as the masters say
+	// Isolated is set while the server may be a copy of another server. No other server has an address then.
+	Isolated atomic.Bool
 }
 
 // New returns a node without a store.
@@ -83,6 +86,9 @@ func (n *Node) TurnsOf(ctx context.Context, dir string, class iosched.Class) sto
 
 // AddressOf returns the host:port of another server. Configurations identify servers by name.
 func (n *Node) AddressOf(server replication.Server) string {
+	if n.Isolated.Load() {
+		return roster.NoAddress
+	}
 	if address, moved := n.Places.Load().Addresses[string(server)]; moved {
 		return address
 	}

@@ -46,6 +46,10 @@ type clusterFile struct {
 	// be Cluster. Fellows is the hash of the list.
 	Memory  *wire.Memory `json:"memory,omitempty"`
 	Fellows uint64       `json:"fellows,omitempty"`
+	// Address is where a leader last accepted the server. Without it, that is the server's name.
+	Address string `json:"address,omitempty"`
+	// Aliases are described at aliasesAfter. They are replaced, and never changed in place.
+	Aliases []clusterid.Line `json:"aliases,omitempty"`
 }
 
 // recall returns what the server remembers of its cluster, nil for nothing, and the hash of its list of peers.
@@ -95,14 +99,14 @@ func (m *membership) cluster() clusterid.ID {
 	return m.id
 }
 
-// load reads the files of the directories once. They may differ, for example when a disk came from another server. Then the
+// load reads the files of the directories once, or again if none could be read. They may differ, for example when a disk came from another server. Then the
 // cluster that supersedes the others counts, or else the first.
 func (m *membership) load() {
-	if m.loaded {
+	if m.loaded || !m.id.IsZero() {
 		return
 	}
-	m.loaded = true
 	contents, err := m.node.Store.KeptFiles(roster.ClusterName)
+	m.loaded = err == nil || len(contents) > 0
 	for _, content := range contents {
 		var f clusterFile
 		id, e := clusterid.ID{}, json.Unmarshal(content, &f)
@@ -121,14 +125,16 @@ func (m *membership) load() {
 		}
 	}
 	m.pin.Set(m.kept.Line())
-	if err != nil {
+	m.published.Store(new(m.id))
+	if err != nil && err.Error() != m.complaint {
+		m.complaint = err.Error()
 		m.node.Log.Error("a directory does not record which cluster of masters it belongs to", "error", err)
 	}
 }
 
 // follow decides whether a master that has answered a heartbeat is one to listen to. The error is ErrOtherMasters,
-// or a *clusterid.StrangerError.
-func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
+// or a *clusterid.StrangerError. recreated is the result of isRecreated.
+func (m *membership) follow(master string, reply *wire.HeartbeatReply, recreated bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.load()
@@ -141,7 +147,7 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 	if own := m.pin.Line(); own.Differs(store) && own != id.Line() && (reply.Store != 0 || !m.isEmpty()) {
 		return &clusterid.StrangerError{Server: master, Theirs: store, Own: own}
 	}
-	if err := m.judge(id, master, reply); err != nil {
+	if err := m.judge(id, master, reply); err != nil && !recreated {
 		if text := err.Error(); text != m.complaint {
 			m.complaint = text
 			m.node.Log.Error("a master is ignored", "master", master, "reason", text)
@@ -149,7 +155,7 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 		return err
 	}
 	next := clusterFile{Pinned: roster.Pinned{Version: roster.ClusterVersion, Cluster: id.String(), Store: store}, Masters: reply.Masters, Asked: m.masters,
-		Memory: m.kept.Memory, Fellows: m.kept.Fellows}
+		Memory: m.kept.Memory, Fellows: m.kept.Fellows, Address: m.kept.Address}
 	allAgree := !slices.ContainsFunc(m.lines, store.Differs)
 	if id.IsZero() || allAgree && next.Pinned == m.kept.Pinned && slices.Equal(next.Masters, m.kept.Masters) && slices.Equal(next.Asked, m.kept.Asked) {
 		return nil
@@ -157,6 +163,7 @@ func (m *membership) follow(master string, reply *wire.HeartbeatReply) error {
 	if !m.id.IsZero() && id != m.id {
 		m.node.Log.Warn("this server switches to another cluster of masters", "master", master, "cluster", id.String(), "before", m.id.String())
 	}
+	next.Aliases = m.kept.aliasesAfter(id.Line(), store)
 	m.id, m.kept, m.lines = id, next, nil
 	m.pin.Set(store)
 	m.published.Store(&id)

@@ -58,6 +58,7 @@ type Reporter struct {
 	learned chan struct{} // closed and replaced whenever taken changes
 
 	// Owned by Run.
+	move     *move // nil unless the server has a new address, and is isolated
 	report   *report.Reporter
 	refusals []string        // the refusals that were logged since a leader last accepted this server
 	upgraded map[string]bool // masters that accept a server at another address than its name
@@ -142,6 +143,11 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 				continue
 			}
 		}
+		if original := h.findOriginal(ctx); original != "" {
+			h.copyOf = original
+			end()
+			return
+		}
 		master := h.report.Master()
 		err := h.beatOrAppeal(ctx, master)
 		if err != nil && ctx.Err() == nil {
@@ -149,7 +155,7 @@ func (h *Reporter) Run(ctx context.Context, end context.CancelFunc) {
 			var answer *client.StatusError
 			stays := errors.As(err, &answer) && answer.Status == http.StatusServiceUnavailable && h.report.Stays()
 			if !stays && h.report.Missed(errors.Is(err, context.DeadlineExceeded)) {
-				if !refused {
+				if !refused && h.move == nil {
 					h.judging.Do(func() { close(h.judgement) }) // without masters what is stored is served all the same
 				}
 				refused = false
@@ -180,7 +186,7 @@ func (h *Reporter) beat(ctx context.Context, master string) error {
 	if err := checkReply(&reply); err != nil {
 		return err
 	}
-	if err := h.cluster.follow(master, &reply); err != nil {
+	if err := h.cluster.follow(master, &reply, h.cluster.isRecreated(ctx, master, &reply)); err != nil {
 		return err
 	}
 	h.answered(master, &reply)
@@ -286,7 +292,7 @@ func (h *Reporter) compose() *wire.Heartbeat {
 		h.report.Among(len(memory.Servers))
 	}
 	if message.Fellows = peers; message.Full {
-		message.Memory = memory
+		message.Memory, message.Aliases = memory, h.cluster.aliases()
 		for _, id := range h.node.Store.Unserved() {
 			message.Unserved = append(message.Unserved, uint32(id))
 		}
@@ -335,7 +341,9 @@ func (h *Reporter) answered(master string, reply *wire.HeartbeatReply) {
 		return
 	}
 	h.away.Note(nil)
-	h.judging.Do(func() { close(h.judgement) })
+	if h.completeMove() {
+		h.judging.Do(func() { close(h.judgement) })
+	}
 	taken := h.report.Taken()
 	if !h.accepted.Swap(true) {
 		h.node.Log.Debug("registered", "master", master, "volumes", len(taken)) // the master logs it, and an outage has its own lines

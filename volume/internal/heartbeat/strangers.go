@@ -14,6 +14,7 @@ import (
 // Prepare comes before Run, and before any request. It reads the pin, which each request of this server names.
 func (h *Reporter) Prepare() {
 	h.cluster.cluster()
+	h.beginMove()
 	h.asked = h.cfg.Pin.Hold()
 }
 
@@ -90,7 +91,7 @@ func (m *membership) hasDirectoryOf(line clusterid.Line) bool {
 func (m *membership) appeal(master string) wire.Appeal {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	a := wire.Appeal{Store: m.pin.Line(), Beside: m.pin.Beside, Brought: m.isBrought(),
+	a := wire.Appeal{Store: m.pin.Line(), Beside: m.pin.Beside, Brought: m.isBrought(), Configured: new(m.othersThan(master)), Aliases: m.kept.Aliases,
 		Missed: slices.DeleteFunc(slices.Clone(m.kept.Masters), func(own string) bool { return own == master })}
 	if m.kept.Store == 0 {
 		a.OlderName, a.OlderIdentity = m.node.Self.Name, m.node.Self.ID
@@ -102,8 +103,8 @@ func (m *membership) appeal(master string) wire.Appeal {
 func (m *membership) repin(line clusterid.Line) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if line != m.pin.Line() {
+	if line != m.pin.Line() && !slices.Contains(m.kept.Aliases, line) {
 		m.kept.Memory, m.kept.Fellows = nil, 0 // or the masters would wait for the servers of the other store
-		m.pin.Set(line)
 	}
+	m.pin.Set(line)
 }

@@ -1,0 +1,71 @@
+//go:build integration
+
+package testcluster_test
+
+import (
+	"net/http"
+	"testing"
+
+	"weed/internal/test/releases"
+	"weed/internal/test/testcluster"
+)
+
+func awaitAccepted(t *testing.T, volumes ...*testcluster.Server) {
+	t.Helper()
+	for _, v := range volumes {
+		waitForText(t, v, "/readyz", "{}")
+	}
+}
+
+// Release 0.7.0 takes the id of each empty master for the id of the store, and later releases keep the first id.
+func TestEmptyMasterRestartsDuringTheUpgradeFrom070(t *testing.T) {
+	t.Parallel()
+	for name, first := range map[string]int{"the upgraded server reports first": 0, "an older server reports first": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c, older := testcluster.New(t), []string{releases.Program(t, "0.7.0")}
+			m := c.StartMaster("-defaultReplication=002")
+			c.StartVolume()
+			for range 2 {
+				c.StartVolumeAt(testcluster.Place{Addr: testcluster.FreeAddr(t), Program: older})
+			}
+			awaitAccepted(t, c.Volumes...)
+			c.WaitWritable()
+			fid := wantAnswer(t, submit(t, m.URL("/submit"), "a.txt", "kept"), http.StatusCreated, "").Field(t, "fid")
+			for _, first := range []int{0, first, 0} {
+				m.Kill()
+				for _, v := range c.Volumes {
+					v.Term()
+				}
+				m.Restart("-mdir=" + t.TempDir())
+				for i := range c.Volumes {
+					v := c.Volumes[(first+i)%len(c.Volumes)]
+					v.Restart()
+					waitForText(t, m, "/dir/status", v.Addr)
+					awaitAccepted(t, v)
+				}
+				readLast(t, m, map[string]string{fid: "kept"})
+			}
+		})
+	}
+}
+
+// The volume server reaches the master under a name, and the master advertises another address after its container was recreated.
+func TestEmptyMasterWithTheSameNameAndANewAddress(t *testing.T) {
+	t.Parallel()
+	c := testcluster.New(t)
+	m := c.StartMaster()
+	for range 2 {
+		c.StartVolume()
+	}
+	f, content := c.StartFiler(), noise(100_000)
+	put := func(path string) {
+		testcluster.WaitFor(t, "a file is stored", func() error { return testcluster.Do(http.MethodPut, f.URL(path), content).Want(http.StatusCreated) })
+	}
+	put("/before?replication=001")
+	m.Kill()
+	m.Restart("-mdir="+t.TempDir(), "-ip=localhost", "-ip.bind=127.0.0.1")
+	put("/after?replication=001&collection=new")
+	awaitAccepted(t, c.Volumes...)
+	waitForText(t, f, "/before", content)
+}
