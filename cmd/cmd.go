@@ -21,6 +21,7 @@
 //   - Exit codes: 0 done; 1 failed, with one line on stderr; 2 the command line is not one that the command
 //     takes; 128+n ended by signal n. weed status has the codes of monitoring systems.
 //   - The first SIGINT or SIGTERM cancels the context, which drains; the second exits at once.
+//   - SIGHUP makes a server reload its files, and ends a tool.
 //   - What a tool has to say goes to stdout. Logs and errors go to stderr.
 package cmd
 
@@ -74,6 +75,7 @@ func Execute(args []string, stdout, stderr io.Writer) int {
 	given := new(settings.Settings)
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if cli.IsServerCommand(cmd.Name()) {
+			cli.Hangups() // SIGHUP must not kill a server that is still starting
 			given, err = settings.Apply(cmd, settings.Process{Environment: os.Environ()})
 		}
 		for _, warning := range given.Warnings {
@@ -136,7 +138,7 @@ func newRoot() *cobra.Command {
 	cli.AddLogFlags(root.PersistentFlags())
 	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cli.FlagError(err) })
 	root.SetHelpCommand(cli.NewHelp())
-	root.AddCommand(newMaster(), newMasterRecover(), newRecover(), newVolume(), newFiler(), newS3(), newServer(), newConfig(), newBenchmark(),
+	root.AddCommand(newMaster(), newMasterRecover(), newRecover(), newDetach(), newVolume(), newFiler(), newS3(), newServer(), newConfig(), newBenchmark(),
 		newUpload(), newDownload(), newDelete(), newBackup(), newRestore(), newImport(), newCompact(), newExport(), newFix(), newShell(), newTrace(), newFilerCopy(), newFilerCheck(), newFilerMigrate(), newSecret(), newHealth(), newTakeover(), newVersion(), newCompletion())
 	root.AddCommand(append(newNouns(), newStatus(), newCheck())...)
 	root.InitDefaultHelpCmd()

@@ -27,7 +27,8 @@ func newUpload() *cobra.Command {
 		Use:   "upload [flags] [file...]",
 		Short: "Upload files, or a directory.",
 		Long: "Upload files, or all files below -dir, and print a JSON array of the results: fileName, fileUrl, fid, size and error. If one file fails, the " +
-			"others are still uploaded, and the exit code is 1.",
+			"others are still uploaded, and the exit code is 1. Below -dir, links are followed only to files in the same directory tree. Any other link " +
+			"counts as a failure.",
 		Example: "weed upload -dir=./pictures -include='*.jpg' -collection=pictures",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cfg.Files = args; len(args) == 0 && cfg.Dir == "" {
@@ -44,7 +45,7 @@ func newUpload() *cobra.Command {
 	}
 	flags := command.Flags()
 	masters.register(flags)
-	flags.StringVar(&cfg.Dir, "dir", "", "Upload the regular files of this `directory` and its subdirectories.")
+	flags.StringVar(&cfg.Dir, "dir", "", "Upload the files of this `directory` and its subdirectories.")
 	flags.StringVar(&cfg.Include, "include", "", "Upload only the files of -dir whose names match this `pattern`, such as *.jpg. Quote it for the shell.")
 	flags.StringVar(&cfg.Replication, "replication", "", "The replication, as three digits `xyz`. The default is the masters' default.")
 	flags.StringVar(&cfg.Collection, "collection", "", "The `name` of the collection to write to.")

@@ -133,6 +133,8 @@ type storeReporter struct {
 	phase    fence.Phase         // that was logged
 	// successor is the id of the store, once the masters have said that it takes the place of a known store.
 	successor string
+	// sharedSince is when isAlone first found another server.
+	sharedSince time.Time
 }
 
 // awaitVerdict returns when the server may start.
@@ -180,7 +182,7 @@ func (r *storeReporter) keepReporting(ctx context.Context, asked func()) error {
 		}
 		cancel()
 		asked()
-		if errors.Is(err, ErrEmptyStore) || errors.Is(err, errGivenAway) {
+		if errors.Is(err, ErrEmptyStore) || errors.Is(err, errGivenAway) || errors.As(err, new(*clusterid.CopyError)) {
 			return err
 		}
 		wait := wire.StoreReportInterval
@@ -313,7 +315,9 @@ func (r *storeReporter) send(ctx context.Context) error {
 		if r.deps.Clock != nil {
 			r.deps.Clock.Follow(verdict.Clock, r.deps.Now())
 		}
-		r.endDoubt(ctx)
+		if err := r.endDoubt(ctx); err != nil {
+			return err
+		}
 	}
 	switch {
 	case errors.Is(err, client.ErrNoStores): // such masters accept every store

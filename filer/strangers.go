@@ -49,10 +49,13 @@ func (r *storeReporter) beginInDoubt() {
 }
 
 // endDoubt follows a verdict of the store's own masters. It waits for the keys too, because a change may come with a key of the
-// configuration that was revoked.
-func (r *storeReporter) endDoubt(ctx context.Context) {
+// configuration that was revoked. The error is a *clusterid.CopyError.
+func (r *storeReporter) endDoubt(ctx context.Context) error {
 	if !r.pin.InDoubt() {
-		return
+		return nil
+	}
+	if alone, err := r.isAlone(ctx); !alone {
+		return err
 	}
 	within, cancel := context.WithTimeout(ctx, keysWait)
 	defer cancel()
@@ -61,6 +64,7 @@ func (r *storeReporter) endDoubt(ctx context.Context) {
 	} else {
 		r.pin.NoteMissingKeys()
 	}
+	return nil
 }
 
 // pinStore follows the first look at the metadata. If there is nothing to hand over, the server serves reads without its masters, as any other does.

@@ -63,6 +63,7 @@ var floors = []floor{
 	{packages: "internal/ops/backup/repo", may: []string{"internal/ops/backup/target", "internal/cluster/clusterid", "internal/cluster/trustedtime", "internal/erasure", "internal/meta/kv", "internal/meta/kv/raw", "internal/text/plaintext", "internal/wire"}},
 	{packages: "internal/ops/backup", may: []string{"client", "filer", "filer/codec", "filer/objects", "filer/store/...", "master", "storage/...", "internal/..."}},
 	{packages: "internal/ops/importer", may: []string{"client", "filer/objects", "filer/store", "s3/...", "internal/..."}, tests: []string{"filer/..."}},
+	{packages: "internal/ops/detach", may: []string{"filer", "filer/store/...", "master", "raftstore", "storage", "internal/..."}},
 	{packages: "internal/ops/remote", may: []string{"client", "internal/..."}},
 	{packages: "internal/ops/split", may: []string{"client", "replica", "storage", "takeover/view", "internal/..."}, tests: []string{"master", "volume"}},
 	// What MinIO's users and policies mean here. The import and the gateway's answers to mc admin share it.

@@ -50,7 +50,7 @@ func toolParts() []*part {
 		steps: []*step{
 			{name: "the stores, with the race detector", tier: integration, race: true,
 				picks: in(".", "filer/... internal/meta/kv/pgkv/* internal/meta/pgstore/*")},
-			processes("servers on a database", integration, "filer_shared migrate postgres stripes_metadata"),
+			processes("servers on a database", integration, "filer_shared migrate postgres* copied_database stripes_metadata"),
 		},
 	}, {
 		name: "browser", about: "the console in Chromium, the task pages of the manual, and Prometheus", tools: "test-tools",

@@ -23,7 +23,7 @@ var rareTasks = []subject{
 	{"Run the parts of a store separately", "master volume filer s3"},
 	{"Set up and watch servers", "secret config health benchmark"},
 	{"Blobs and files", "upload download delete filer.copy"},
-	{"Repair or convert stopped servers", "compact export fix filer.check filer.migrate master.recover takeover"},
+	{"Repair or convert stopped servers", "compact detach export fix filer.check filer.migrate master.recover takeover"},
 }
 
 // EverydayNames lists the commands that "weed help" shows.

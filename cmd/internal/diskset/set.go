@@ -383,7 +383,7 @@ func (s *Set) InUse() bool {
 			if err == nil {
 				_ = lock.Close() // it holds no data
 			}
-			return errors.Is(err, vfs.ErrLocked)
+			return errors.Is(err, storage.ErrInUse)
 		})
 		if all := len(locked) > 0 && !slices.Contains(locked, false); !all || time.Now().After(end) {
 			return all

@@ -56,7 +56,9 @@ func runPart(cmd *cobra.Command, f *serverFlags, paths, fast []string) (err erro
 		return err
 	}
 	if me.Seat != nil {
-		return p.runSeat(cmd.Context(), &me, parent, logger)
+		err := p.runSeat(cmd.Context(), &me, parent, logger)
+		supervisor.SayIfRefused(parent, err)
+		return err
 	}
 	v, path := p.volumeAt(me.Ordinal, me.Seats), paths[me.Ordinal]
 	roster.EmptyUnreadable(vfs.OS, path)

@@ -158,12 +158,18 @@ func Filer(version string, command *cobra.Command) *cobra.Command {
 
 // runFiler opens the store and runs a filer, an S3 gateway or both on it, until ctx ends.
 func runFiler(ctx context.Context, n node, cfg filer.Config, stores *storeFlags, g *gateway, out io.Writer, logger *slog.Logger) error {
+	stores.trackCertificates(n.guard.Certificates)
 	if stores.group == nil && !stores.isExternal() {
 		warnOfSeaweedFS(stores.dir, logger)
 	}
 	s, alone, err := stores.open(ctx, logger)
 	if err != nil {
 		return err
+	}
+	if stores.group == nil { // a group hands its metadata over itself
+		if err := checkDetachedMetadata(ctx, g.dir, s); err != nil {
+			return errors.Join(err, s.Close())
+		}
 	}
 	if err := stores.checkFence(ctx, s); err != nil {
 		return errors.Join(err, s.Close())

@@ -15,6 +15,7 @@ import (
 	"weed/internal/http/httpx"
 	"weed/internal/meta/forward"
 	"weed/internal/meta/group"
+	"weed/internal/ops/detach"
 	"weed/internal/security/trust"
 	"weed/raftstore"
 )
@@ -38,6 +39,9 @@ type metadataGroup struct {
 	port   *httpx.Mux
 }
 
+// moveTimeout is how long the former address of a member must be silent: three heartbeat intervals, as for all servers.
+func (n node) moveTimeout() time.Duration { return 3 * n.pulse }
+
 // during runs the member while run runs. If the member fails, run's context ends.
 func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run func(context.Context) error) (err error) {
 	if g == nil || g.bind == "" {
@@ -53,6 +57,8 @@ func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run fun
 		}
 	}
 	g.cfg.Log, g.cfg.Dial = logger.With("group", "metadata"), g.dial
+	record, _ := detach.ReadRecord(g.cfg.Dir) // without it the metadata stays with the original's store, and the masters refuse it
+	g.cfg.Handover = record.Handover(g.cfg.Log)
 	if g.member, err = group.Open(ctx, g.cfg); err != nil {
 		return errors.Join(err, ln.Close())
 	}

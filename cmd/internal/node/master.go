@@ -133,6 +133,9 @@ func Master(version string, command *cobra.Command) *cobra.Command {
 			if conf != "" {
 				logger.Warn("-conf is ignored: data centers and racks come from the volume servers", "conf", conf)
 			}
+			if err := checkDetachedBackups(ctx, cfg.MetaDir, schedule); err != nil {
+				return err
+			}
 			masters := append([]string{reachable(cfg.Bind)}, cfg.Peers...)
 			if err := n.open(masters, nil, logger); err != nil {
 				return err

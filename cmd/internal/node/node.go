@@ -172,11 +172,14 @@ func serve(cmd *cobra.Command, common *nodeFlags, run func(context.Context, *slo
 		hasS3, _ := cmd.Flags().GetBool("s3") // false for a server without that flag
 		common.warnOpen(hasS3, logger)
 	}
+	if err := checkDetached(cmd.Context(), cmd.Flags(), common.protected.guard.Peers()); err != nil {
+		return err
+	}
 	return common.profiles.During(func() error {
 		logger.Info("weed "+cmd.Name()+" starts", "version", common.version)
 		defer common.start.report(cmd.Context(), logger)()
 		if err := errors.Join(run(cmd.Context(), logger), common.protected.close()); err != nil {
-			return withDirFlag(cmd.Flags(), err)
+			return withDirFlag(cmd.Flags(), explainCopy(err))
 		}
 		logger.Info("weed " + cmd.Name() + " has ended")
 		return nil

@@ -91,7 +91,7 @@ func (f *peersFlag) forGateway(ctx context.Context, n node, port int, bind strin
 		return err
 	}
 	stores.group = &metadataGroup{trust: n.guard.Peers(), idle: n.idle,
-		cfg: group.Config{Dir: stores.dir, Address: n.advertise(port), Peers: peers, Options: stores.options()}}
+		cfg: group.Config{Dir: stores.dir, Address: n.advertise(port), Peers: peers, Options: stores.options(), MoveTimeout: n.moveTimeout()}}
 	if raftstore.IsListed(ctx, n.advertise(port), peers) {
 		stores.group.bind = bind
 		return nil

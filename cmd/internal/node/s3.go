@@ -67,7 +67,7 @@ func (f *s3Flags) register(flags *pflag.FlagSet, prefix string) {
 	flags.StringVar(&f.key, prefix+"key", "", "The `file` with the key of -"+prefix+"cert.")
 	flags.StringVar(&f.domainName, prefix+"domainName", "", "A comma `list` of domains for virtual-hosted-style requests. "+
 		"With s3.example.com, the host photos.s3.example.com is the bucket photos.")
-	flags.StringVar(&f.config, prefix+"config", "", "A JSON `file` with the identities that may use S3: their keys and actions.")
+	flags.StringVar(&f.config, prefix+"config", "", "A JSON `file` with the identities that may use S3: their keys and actions. SIGHUP reloads it.")
 	flags.BoolVar(&f.ignoreAwsKey, prefix+"ignoreAwsKey", false, "Make no administrator of the key in AWS_ACCESS_KEY_ID. Backups still use that key.")
 	flags.StringVar(&f.buckets, prefix+"buckets", "", "A comma `list` of buckets to create at the start.")
 	flags.BoolVar(&f.acls, prefix+"acls", false, "Enable ACLs in new buckets, for applications that send public-read with their uploads.")

@@ -104,6 +104,14 @@ type front struct {
 
 // run wires the servers of a process, after protect, and runs them until ctx ends or one of them fails.
 func (p *serverPlan) run(ctx context.Context, logger *slog.Logger, s *servers) (err error) {
+	if s.front != nil {
+		if err := checkDetachedBackups(ctx, s.front.dir, p.schedule); err != nil {
+			return err
+		}
+	}
+	if s.metadata != nil {
+		s.metadata.cfg.MoveTimeout = p.moveTimeout()
+	}
 	var volumeServer *volume.Server
 	if !p.flags.stores.isExternal() {
 		p.pins.front.Beside = p.filer.Masters[0]

@@ -25,6 +25,7 @@ type children struct {
 	door    door
 	volumes []job // by ordinal
 	seats   []job
+	refusal error // why the machine must not run: see SayIfRefused
 }
 
 // A job is a child that is started again when it ends.
@@ -128,8 +129,9 @@ func (c *children) reap(j *job) {
 	if j.process == nil {
 		return
 	}
+	c.noteRefusal(j.said())
 	// A retired seat has ended on purpose. It keeps its word until the next round has given it a new directory.
-	if ended, err := j.process.Ended(); ended && j.said() != seatRetired {
+	if ended, err := j.process.Ended(); ended && j.said() != seatRetired && c.refusal == nil {
 		j.postpone()
 		c.Log.Error("a process has ended, and is started again when its disk is there", "disk", j.path, "error", err)
 	}

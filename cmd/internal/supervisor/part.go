@@ -37,8 +37,10 @@ type SeatPart struct {
 
 // What a seat says to its parent.
 const (
-	seatRetired = iota + 1 // another directory has taken its place, so the seat needs an empty one
-	seatHasLeft            // the parent has poked it, and the metadata group goes on without it
+	seatRetired       = iota + 1 // another directory has taken its place, so the seat needs an empty one
+	seatHasLeft                  // the parent has poked it, and the metadata group goes on without it
+	seatIsCopy                   // the original of its directory is running
+	seatNamesOriginal            // its directory was detached, and -peers names the original
 )
 
 // ReadPart returns the part that this process is, if it is a child.

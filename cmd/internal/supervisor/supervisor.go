@@ -76,6 +76,8 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	}
 	defer func() { err = errors.Join(err, m.client.Close()) }()
 	all := newChildren(m)
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	var entrance net.Listener
 	if len(cfg.Peers) == 0 {
 		if entrance, err = httpx.Listen(cfg.Master.Bind); err != nil {
@@ -93,7 +95,7 @@ func Run(ctx context.Context, cfg Config) (err error) {
 	seats, reports := &seating{machine: m, children: all}, &reporter{machine: m, children: all}
 	orders, masters, drained := make(chan wire.DiskOrder), m.masters(), new(drains)
 	passing.Go(func() { fetchOrders(ctx, m.client, masters, addresses(cfg.Volumes), drained, orders) })
-	for pause.For(ctx, roundTime) {
+	for all.refusal == nil && pause.For(ctx, roundTime) {
 		select {
 		case <-hangups:
 			all.reload()
@@ -114,12 +116,13 @@ func Run(ctx context.Context, cfg Config) (err error) {
 		reports.report(ctx)
 		drained.update(ctx, m)
 	}
+	cancel()
 	if entrance != nil {
 		err = entrance.Close()
 	}
 	passing.Wait()
 	all.stop()
-	return err
+	return errors.Join(all.refusal, err)
 }
 
 // ownMasters returns the addresses of the seats that the machine has now.

@@ -96,6 +96,13 @@ var noGroup = boltkv.Group{Propose: func([]byte) error { return store.ErrClosed 
 // error. Commits that the member has stored count, whether the group had decided on them or not. Errors: those of raftstore.RecoverOnDisk,
 // boltkv.ErrInUse, store.ErrDamaged.
 func Recover(dir string, log *slog.Logger, agree func(raftstore.Remains) error) error {
+	return withStopped(dir, log, func(m *machine) error {
+		return raftstore.RecoverOnDisk(filepath.Join(dir, boltkv.GroupDir), log, m, agree)
+	})
+}
+
+// withStopped opens the machine of a stopped member while use runs.
+func withStopped(dir string, log *slog.Logger, use func(*machine) error) error {
 	if !IsMember(dir) {
 		return fmt.Errorf("%s: %w", dir, raftstore.ErrNoState)
 	}
@@ -107,7 +114,7 @@ func Recover(dir string, log *slog.Logger, agree func(raftstore.Remains) error) 
 	}
 	err := m.broken()
 	if err == nil {
-		err = raftstore.RecoverOnDisk(filepath.Join(dir, boltkv.GroupDir), log, m, agree)
+		err = use(m)
 	}
 	return errors.Join(err, m.close())
 }

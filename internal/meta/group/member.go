@@ -42,6 +42,10 @@ type Config struct {
 	Dial    func(ctx context.Context, address string) (net.Conn, error)
 	Options store.Options
 	Log     *slog.Logger
+	// MoveTimeout is raftstore.Config.MoveTimeout.
+	MoveTimeout time.Duration
+	// Handover is set for a directory that Detach has changed.
+	Handover *Handover
 
 	// Tests make these smaller.
 	Timeouts  raftstore.Timeouts
@@ -152,7 +156,8 @@ func (m *Member) ServeConn(conn net.Conn) {
 	}
 }
 
-// Run looks after the member until ctx ends, and then closes it. Errors: raftstore.ErrTwoStates, raftstore.ErrSuperseded, or those of the disk.
+// Run looks after the member until ctx ends, and then closes it. Errors: raftstore.ErrTwoStates, raftstore.ErrSuperseded,
+// *raftstore.CopyError, or those of the disk.
 func (m *Member) Run(ctx context.Context) error {
 	defer m.end()
 	for seed := m.cfg.Seed; ; seed = false {
@@ -207,7 +212,7 @@ func (m *Member) watch(ctx context.Context, r *replica, seeding bool) (resigned 
 			r.office.reopen()
 			m.announce()
 		}
-		if begin != nil && begin.step(ctx) {
+		if begin != nil && r.completeHandover(ctx) && begin.step(ctx) {
 			begin = nil
 			r.office.reopen()
 			m.announce()

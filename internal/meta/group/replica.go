@@ -32,6 +32,8 @@ type replica struct {
 	stop     context.CancelFunc
 	fatal    chan error
 	opened   atomic.Bool // the engine runs before raft is set
+
+	handoverFailed bool // the failure was logged; owned by Member.watch
 }
 
 func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
@@ -43,22 +45,22 @@ func openReplica(cfg *Config, seed bool) (_ *replica, err error) {
 		r.stop()
 		return nil, err
 	}
+	fail := func(err error) {
+		select {
+		case r.fatal <- err:
+		default:
+		}
+	}
 	r.raft, err = raftstore.OpenOnDisk(raftstore.DiskConfig{
 		Config: raftstore.Config{Dir: filepath.Join(cfg.Dir, boltkv.GroupDir), ID: cfg.Address, Peers: cfg.Peers, WaitForAll: true,
 			Place: cfg.DataCenter + "/" + cfg.Rack, Listener: r.incoming, Timeouts: cfg.Timeouts, SnapshotEvery: checkpointEntries, Logger: cfg.Log,
-			Fault: cfg.raftFault, Seat: cfg.Seat,
+			Fault: cfg.raftFault, Seat: cfg.Seat, MoveTimeout: cfg.MoveTimeout, Refused: fail,
 			Dial: func(address string, timeout time.Duration) (net.Conn, error) {
 				ctx, cancel := context.WithTimeout(context.Background(), timeout)
 				defer cancel()
 				return r.dialRaft(ctx, address)
 			}},
-		Seed: seed, KeepBytes: cfg.KeepBytes, Size: r.machine.size, Probe: r.machine.probe, Close: r.machine.close,
-		Fail: func(err error) {
-			select {
-			case r.fatal <- err:
-			default:
-			}
-		},
+		Seed: seed, KeepBytes: cfg.KeepBytes, Size: r.machine.size, Probe: r.machine.probe, Close: r.machine.close, Fail: fail,
 	}, r.machine)
 	if err != nil {
 		r.stop()

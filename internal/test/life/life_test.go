@@ -251,6 +251,7 @@ var verbs = map[string]func(l *life, args []string){
 	"flip": (*life).flip, "rot": onDisk((*life).rot), "snapshot": onDisk((*life).snapshot), "rollback": onDisk((*life).rollBack),
 	"sector": (*life).breakSector, "clock": (*life).bootWithWrongClock,
 	"trial": onMachine((*life).tryBackupAt), "stranger": onMachine((*life).tryStrangersDisk), "shelve": (*life).shelve, "unshelve": (*life).unshelve,
+	"copy": (*life).tryCopy,
 
 	"shell": (*life).runShell, "synced": onMachine((*life).awaitSynced), "swap": onDisk((*life).swap), "replace": onDisk((*life).replace),
 	"drain": onDisk((*life).drain), "forget": (*life).forget, "secret": (*life).changeSecret, "migrate": (*life).migrate,

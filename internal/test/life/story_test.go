@@ -84,6 +84,8 @@ func tell(seed uint64, layout string, length time.Duration, fromRelease bool) []
 	if slices.ContainsFunc(s.random.Perm(len(rare)), func(i int) bool { return rare[i]() }) {
 		s.settle()
 	}
+	s.say("copy")
+	s.settle()
 	s.prepareColumns()
 	s.say("exercise")
 	if s.chance(2) {

@@ -173,3 +173,19 @@ func guideHardware(t *testing.T, page string) {
 		t.Errorf("%s has commands now: type them here", page)
 	}
 }
+
+func guideStagingCopy(t *testing.T, page string) {
+	h := newHost(t, page)
+	h.pairs = append([]string{"/data", h.dir + "/data", "/staging", h.dir + "/staging"}, h.pairs...)
+	h.serve("weed server -s3 -dir=" + h.dir + "/data")
+	h.fill()
+	h.server.Term()
+	h.run("The copy is now the store", h.block(page, "weed detach"))
+	h.server.Restart()
+
+	staging := newHost(t, page)
+	staging.serve(h.block(page, "weed server"))
+	h.run("", ". ./app.key", "eventually signed 200 http://"+staging.s3+"/photos/film", "eventually signed 204 -X DELETE http://"+staging.s3+"/photos/film")
+	staging.run("All is well.", retried("weed status"))
+	h.run("", h.hasFilm())
+}

@@ -148,6 +148,7 @@ func TestTasks(t *testing.T) {
 		"docs/guide/backups.md":        guideBackups,
 		"docs/guide/monitoring.md":     guideMonitoring,
 		"docs/guide/upgrade.md":        guideUpgrade,
+		"docs/guide/staging-copy.md":   guideStagingCopy,
 
 		"docs/tasks/applications.md":       taskApplications,
 		"docs/tasks/tls.md":                taskTLS,
