@@ -10,6 +10,7 @@ import (
 
 	"weed/client"
 	"weed/client/filer"
+	"weed/internal/cluster/problems"
 	"weed/internal/text/spelling"
 	"weed/internal/wire"
 )
@@ -55,6 +56,9 @@ func (c *giveUp) Run(ctx context.Context, e *Env) error {
 	})
 	if err != nil {
 		return err
+	}
+	if s.has(problems.PermissionDenied) {
+		return errors.New("nothing was given up, because a volume server has no permission to open its files: weed status says how to correct that")
 	}
 	if err := checkNeededDisks(e, s.overview); err != nil {
 		return err

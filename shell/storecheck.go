@@ -223,7 +223,11 @@ func (r *storeReport) write(w io.Writer) error {
 
 func (r *storeReport) verdictText() string {
 	checked := count(int(r.Files), "file or object", "files and objects") + " in " + count(r.Volumes, "volume")
+	isDenied := slices.ContainsFunc(r.Problems, func(p problemReport) bool { return p.Kind == problems.PermissionDenied })
 	switch {
+	case r.Verdict == verdictLost && isDenied:
+		return "LOST: some data can't be read, but it may be in the files that a server has no permission to open.\n" +
+			"Delete nothing. Correct the permission error, and check again."
 	case len(r.LostVolumes) > 0:
 		lost := count(len(r.LostVolumes), "volume") + " can't be read"
 		if r.LostCount > 0 { // 0 may only mean that the names were not checked

@@ -37,6 +37,7 @@ type FS struct {
 	changing atomic.Int32
 	removals removals
 	sharing  sharing
+	denials  denials
 
 	usageMu sync.Mutex
 	usage   vfs.Usage     // the latest result
@@ -121,7 +122,7 @@ func (f *FS) OpenFile(name string, flag int, perm fs.FileMode) (file vfs.File, e
 			file = <-opened
 		}
 	}
-	if err != nil {
+	if f.denials.note(name, err); err != nil {
 		return nil, err
 	}
 	if strings.HasPrefix(path.Base(name), ".") || path.Ext(name) == ".tmp" {
@@ -162,6 +163,7 @@ func (f *FS) Rename(oldName, newName string) error {
 	})
 	if err == nil {
 		f.watch.sectors.rename(oldName, newName)
+		f.denials.note(newName, nil)
 	}
 	return err
 }
@@ -169,6 +171,7 @@ func (f *FS) Rename(oldName, newName string) error {
 // Remove implements vfs.FS.
 func (f *FS) Remove(name string) error {
 	defer f.watch.sectors.rename(name, "")
+	f.denials.note(name, nil) // the file is not needed
 	return f.changeName(name, func() error {
 		return f.removing(name, func() error { return f.inner.Remove(name) })
 	})

@@ -327,6 +327,9 @@ type Disk struct {
 	Foreign bool `json:"foreign,omitempty"`
 	// Blank says that an empty directory is at the path of this missing disk.
 	Blank bool `json:"blank,omitempty"`
+	// DeniedPath is a file or directory that the server may not open, and DeniedUser is the server's "uid:gid". Releases up to 0.8.0 send neither.
+	DeniedPath string `json:"deniedPath,omitempty"`
+	DeniedUser string `json:"deniedUser,omitempty"`
 }
 
 // HeartbeatReply is the master's answer.

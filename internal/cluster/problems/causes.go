@@ -103,7 +103,7 @@ func (g *grouping) takeDisk(p Problem) bool {
 	if d == nil {
 		return false
 	}
-	c := &cause{Finding: Finding{Problem: p}, servers: []string{p.Server}, holdsState: d.HoldsState, isFull: !d.IsBroken()}
+	c := &cause{Finding: Finding{Problem: p}, servers: []string{p.Server}, holdsState: d.HoldsState, isFull: p.Kind == DiskFull}
 	for i := range g.servers {
 		s := &g.servers[i]
 		isSeat := s.Role == wire.RoleMaster && s.Machine != "" && s.Machine == d.Machine // with -disks, a master may be on any disk

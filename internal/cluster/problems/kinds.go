@@ -5,6 +5,7 @@ const (
 	NoLeader              Kind = "no_leader"
 	NoLeaderOnDisks       Kind = "no_leader_on_disks"
 	NoLeaderAmongOthers   Kind = "no_leader_among_others"
+	PermissionDenied      Kind = "permission_denied"
 	VolumesUnreadable     Kind = "volumes_unreadable"
 	StripesUnreadable     Kind = "stripes_unreadable"
 	VolumesUnsynced       Kind = "volumes_unsynced"

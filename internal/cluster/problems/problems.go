@@ -31,7 +31,7 @@ func Of(masters *client.ClusterStatus, o *wire.Overview, now time.Time) []Proble
 		if o.Exposed {
 			all = append(all, New(Exposed, nil))
 		}
-		all = withSlowServers(withoutRunningRepair(withEmptyDisks(withoutUnrestored(all, o), o), o), o)
+		all = withSlowServers(withoutRunningRepair(withEmptyDisks(withDeniedFiles(withoutUnrestored(all, o), o), o), o), o)
 	}
 	slices.SortStableFunc(all, func(a, b Problem) int { return a.Kind.rank() - b.Kind.rank() })
 	return all

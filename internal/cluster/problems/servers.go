@@ -47,10 +47,14 @@ func OfServers(masters *client.ClusterStatus, o *wire.Overview, now time.Time) (
 			all = append(all, ofDownServer(&s))
 		}
 		for _, d := range s.Disks {
-			if disk := (&wire.ServerDisk{Server: s.Address, Machine: s.Machine, Role: s.Role, Disk: d}); d.IsBroken() {
-				all = append(all, l.ofBrokenDisk(disk, hasLeft(d)))
-			} else {
+			disk := &wire.ServerDisk{Server: s.Address, Machine: s.Machine, Role: s.Role, Disk: d}
+			if d.DeniedPath != "" {
+				all = append(all, ofDeniedDisk(disk))
+			}
+			if !d.IsBroken() {
 				all = append(all, ofWorkingDisk(disk, now)...)
+			} else if d.DeniedPath == "" {
+				all = append(all, l.ofBrokenDisk(disk, hasLeft(d)))
 			}
 		}
 	}

@@ -73,6 +73,7 @@ func withNote(kind Kind) func(*store) {
 var faults = map[Kind]func(*store){
 	NoLeader:              func(s *store) { s.Leader = "" },
 	NoLeaderOnDisks:       func(s *store) { s.Leader, s.Members[0].Machine = "", "nas" },
+	PermissionDenied:      withDisk(wire.Disk{DeniedPath: "/mnt/a/3.dat", DeniedUser: "998:998"}),
 	CertificateExpired:    withCertificate(-time.Hour),
 	CertificateExpires:    withCertificate(time.Hour),
 	VolumesUnreadable:     withTrouble(wire.TroubleAway, 0, 41),

@@ -69,7 +69,7 @@ func withoutUnrestored(all []Problem, o *wire.Overview) []Problem {
 // start for a new disk, so no problem names that disk.
 func withEmptyDisks(all []Problem, o *wire.Overview) []Problem {
 	i := slices.IndexFunc(all, func(p Problem) bool { return p.Kind == CopiesMissing || p.Kind == ColumnsMissing })
-	if i < 0 || slices.ContainsFunc(Servers(o), hasLoss) {
+	if i < 0 || slices.ContainsFunc(Servers(o), hasLoss) || hasDeniedFiles(all) {
 		return all
 	}
 	var names []string

@@ -125,3 +125,37 @@ func TestRecoverPreservesOwners(t *testing.T) {
 	s.sudo("recover", "-yes", "-dir="+s.Dir)
 	s.wantData()
 }
+
+func TestStatusNamesAPermissionError(t *testing.T) {
+	t.Parallel()
+	s := startUnprivileged(t, func(string) []string { return nil })
+	s.Term()
+	log := filepath.Join(s.Dir, s.volumeID+".dat")
+	s.must(os.Chown(log, 0, 0))
+	s.Process.Restart()
+	awaitRefusals(t, s.toolFlags(), "has no permission to open files in "+s.Dir, "chown -R 65534:65534 "+s.Dir, "can't be read")
+	for _, words := range [][]string{{"status"}, {"check"}, {"shell", "-c", "volume.list"}} {
+		out, _ := weed(t, append(words, s.toolFlags()...)...)
+		out = strings.Join(strings.Fields(out), " ")
+		if !strings.Contains(out, "no permission") || strings.Contains(out, "missing disks") || strings.Contains(out, "forget") || strings.Contains(out, "giveup") {
+			t.Errorf("weed %s prints: %s", words[0], out)
+		}
+	}
+	for _, words := range [][]string{{"shell", "-c", "volume.forget -yes -volumeId=" + s.volumeID}, {"disk", "giveup", "-yes"}} {
+		if out, code := weed(t, append(words, s.toolFlags()...)...); code == 0 || !strings.Contains(out, "no permission") {
+			t.Errorf("%q has exit code %d: %s", words, code, out)
+		}
+	}
+
+	s.Term()
+	s.must(os.Chown(log, serverUser, serverUser))
+	s.Process.Restart()
+	readLast(t, s.Server, map[string]string{s.fid: "kept"})
+	awaitStatusText(t, "All is well", s.toolFlags()...)
+
+	// The directory itself is no broken disk either.
+	s.must(os.Chown(filepath.Join(s.Dir, ".weed.probe"), 0, 0))
+	if out := awaitRefusals(t, s.toolFlags(), "has no permission to open files in "+s.Dir); strings.Contains(out, "disk back") {
+		t.Errorf("weed status prints: %s", out)
+	}
+}

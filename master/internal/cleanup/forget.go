@@ -34,11 +34,14 @@ func (cl *Controller) whyNotLost(v *state.Volume) error {
 	t := cl.term
 	for _, member := range v.Members {
 		address, broken := t.LastAddressOf(member), topology.BrokenDisks(t.Tree.DisksOf(string(member)))
+		denied := node.PermissionError(address, t.Tree.DisksOf(string(member)))
 		switch p := t.Presence(v.ID, member); {
 		case !p.Here || !p.Heard:
 			return node.MayReturn(address)
 		case p.Holds:
 			return errors.New(address + " has a copy")
+		case denied != nil:
+			return denied
 		case len(broken) > 0:
 			return fmt.Errorf("the disk of %s on %s %s: %w", broken[0].Dir, address, broken[0].Predicate(), ErrBrokenDisk)
 		}

@@ -150,6 +150,18 @@ func (h *Controller) brokenDisksOf(v *state.Volume) string {
 	return strings.Join(parts, ", and ")
 }
 
+// permissionError returns the first permission error of a running member that does not report a volume, or nil.
+func (h *Controller) permissionError(v *state.Volume) error {
+	for _, member := range v.Members {
+		if p := h.term.Presence(v.ID, member); p.Here && p.Heard && !p.Holds {
+			if err := node.PermissionError(h.term.AddressOf(member), h.term.Tree.DisksOf(string(member))); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (h *Controller) whyAway(v *state.Volume) wire.Diagnosis {
 	away, without := h.missing(v)
 	var parts []string
@@ -157,7 +169,9 @@ func (h *Controller) whyAway(v *state.Volume) wire.Diagnosis {
 		parts = append(parts, fmt.Sprintf("the volume server %s is down: start it again with its directories, at any address",
 			strings.Join(away, ", ")))
 	}
-	if broken := h.brokenDisksOf(v); len(without) > 0 && broken != "" {
+	if denied := h.permissionError(v); denied != nil {
+		parts = append(parts, denied.Error())
+	} else if broken := h.brokenDisksOf(v); len(without) > 0 && broken != "" {
 		parts = append(parts, broken+": bring that disk back, or restore the volume from a backup")
 	} else if len(without) > 0 {
 		parts = append(parts, fmt.Sprintf("%s has no files of it: bring them back and restart it, restore the volume from a backup, or give it up with volume.forget", strings.Join(without, ", ")))

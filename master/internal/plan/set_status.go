@@ -139,10 +139,13 @@ func (f *SetFacts) WhyNotLost(brokenDisk error) error {
 	}
 	for position, c := range f.Set.Columns {
 		on := f.holder(position)
+		denied := node.PermissionError(on.Address, on.Disks)
 		switch broken := topology.BrokenDisks(on.Disks); {
 		case c.Holder == "" || f.isReported(position) || on.Loss != node.NotLost:
 		case on.Presence < place.Unknown:
 			return node.MayReturn(on.Address)
+		case denied != nil:
+			return denied
 		case len(broken) > 0:
 			return fmt.Errorf("the disk of %s on %s %s: %w", broken[0].Dir, on.Address, broken[0].Predicate(), brokenDisk)
 		}

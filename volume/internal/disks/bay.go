@@ -3,6 +3,8 @@ package disks
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -49,8 +51,9 @@ type bay struct {
 	closing   atomic.Int32           // evicted volumes that are not closed yet
 	stuck     atomic.Pointer[string] // why a drain does not advance
 
-	othersCanRead atomic.Bool // as of the latest probe
-	isBlank       atomic.Bool // the latest probe has found disk.ErrBlank
+	othersCanRead atomic.Bool            // as of the latest probe
+	isBlank       atomic.Bool            // the latest probe has found disk.ErrBlank
+	denied        atomic.Pointer[string] // disk.DeniedPath of the latest probe, or of a later failure
 	sectors       sectorCount
 
 	loading chan loaded // hands the first opening to Manager.Open
@@ -111,6 +114,7 @@ func (s *bay) fail(err error) {
 	if status.State == disk.OK { // the process lacks something, and the directory is closed all the same
 		status.State = disk.Failed
 	}
+	s.denied.Store(new(disk.DeniedPath(err)))
 	s.verdict.Store(status)
 	s.broken.Store(status)
 	s.watch.Report(err)
@@ -286,6 +290,17 @@ func (s *bay) wasMovedTo(old *storage.Volume, served *replica.Volume) bool {
 		served.ReadOnly()&(storage.CauseDamaged|storage.CauseDisk) == 0
 }
 
+// deniedPath returns a file that the server may not open, or the directory itself, or "".
+func (s *bay) deniedPath() string {
+	if denied := s.denied.Load(); denied != nil && *denied != "" {
+		return *denied
+	}
+	if s.phase.Load() != serving { // the files of an earlier opening say nothing about a disk that has failed since
+		return ""
+	}
+	return s.fs.Load().Denied()
+}
+
 // describe returns the directory as heartbeats show it.
 func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 	entry, status := s.remembered(), s.watch.Status()
@@ -307,6 +322,9 @@ func (s *bay) describe(d *storage.DirectoryStatus) wire.Disk {
 	}
 	if s.othersCanRead.Load() && !entry.Forgotten {
 		out.ReadablePath, _ = filepath.Abs(s.path) // without a working directory there is no advice
+	}
+	if denied := s.deniedPath(); denied != "" && !entry.Forgotten {
+		out.DeniedPath, out.DeniedUser = denied, fmt.Sprintf("%d:%d", os.Geteuid(), os.Getegid())
 	}
 	switch {
 	case entry.Forgotten && entry.Draining:

@@ -251,6 +251,7 @@ func (s *bay) admit(l loaded) error {
 func (s *bay) probe(depth disk.Depth) error {
 	err := s.examine(depth)
 	s.isBlank.Store(errors.Is(err, disk.ErrBlank))
+	s.denied.Store(new(disk.DeniedPath(err)))
 	status := disk.Status{State: disk.ProbeState(err)}
 	if status.State != disk.OK {
 		status.Reason = err.Error()
