@@ -44,6 +44,7 @@ type outgoing struct {
 	// idempotent allows to send the request once more over another connection.
 	idempotent  bool
 	answerField func(name, value []byte) // see Request
+	resumes     bool                     // it continues a suspended download
 	watched     bool                     // see startWatched
 	timeout     time.Duration            // instead of Config.IOTimeout, unless it is 0
 

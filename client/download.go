@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"mime"
+	"net"
 	"net/http"
 	"net/http/httputil"
 	"slices"
@@ -64,6 +65,8 @@ type Download struct {
 	left int64     // of a body with a length
 	r    io.Reader // of one in chunks, else nil
 	err  error     // what Read returns from now on
+
+	resumption *resumption // nil if the download is never suspended
 
 	local io.ReadCloser // instead of cn, if the server is in this process
 }
@@ -219,7 +222,10 @@ func (c *Client) openBody(ctx context.Context, cn *conn, o *outgoing, fid string
 		d.r = &chunked{cn: cn, r: httputil.NewChunkedReader(cn.br)}
 	}
 	if n != 0 && c.cfg.DetachDownloads {
-		cn.host.detach(cn)
+		if !cn.host.windows.isNear.Load() {
+			d.resumption = resumptionOf(cn, o, d.Meta)
+		}
+		d.detach()
 	}
 	return d, nil
 }
@@ -244,11 +250,17 @@ func (d *Download) Read(p []byte) (int, error) {
 		if err = d.cn.touch(); err == nil {
 			n, err = d.cn.br.Read(p[:min(int64(len(p)), d.left)])
 		}
-		d.left -= int64(n)
+		d.advance(int64(n))
 		if d.left == 0 {
 			d.end(io.EOF, true)
 			return n, nil
 		}
+	}
+	if errors.Is(err, net.ErrClosed) && d.isSuspended() {
+		if err = d.resume(); err != nil || n > 0 {
+			return n, err
+		}
+		return d.Read(p)
 	}
 	if err != nil {
 		return n, d.fail(err)

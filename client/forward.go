@@ -206,7 +206,7 @@ func (c *Client) exchange(ctx context.Context, o *outgoing) (*conn, error) {
 		if err := c.authorize(ctx, o); err != nil {
 			return nil, err
 		}
-		cn, err := c.pool.get(ctx, c.keyOf(o), fresh, !o.idempotent)
+		cn, err := c.pool.get(ctx, c.keyOf(o), fresh, o)
 		if errors.Is(err, ErrUnavailable) {
 			return nil, fmt.Errorf("%w: %w", ErrNotReached, err)
 		}

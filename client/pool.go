@@ -2,8 +2,9 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"net"
+	"net/http"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +16,8 @@ import (
 type pool struct {
 	cfg    Config
 	dialer net.Dialer
+	now    func() time.Time // for the progress of downloads
+	rtt    func(net.Conn) (_ time.Duration, known bool)
 
 	mu     sync.Mutex
 	closed bool
@@ -32,6 +35,7 @@ type host struct {
 	endpoint
 	slots    chan struct{} // one per connection that is busy and not detached; its capacity is the bound
 	detached atomic.Int32  // open downloads
+	windows  windows
 
 	mu     sync.Mutex
 	users  int // calls between get and put: the host must not be forgotten
@@ -43,13 +47,14 @@ func newPool(cfg Config) *pool {
 	return &pool{
 		cfg:    cfg,
 		dialer: net.Dialer{Timeout: cfg.DialTimeout, KeepAlive: 15 * time.Second},
+		now:    time.Now,
+		rtt:    roundTripTime,
 		hosts:  make(map[hostKey]*host),
 	}
 }
 
-// get returns a connection to a server: an idle one unless fresh, else a new one. probe asks for a look whether
-// the server has closed an idle connection meanwhile. The caller ends with conn.finish.
-func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, error) {
+// get returns a connection to a server: an idle one unless fresh, else a new one. The caller sends o, and ends with conn.finish.
+func (p *pool) get(ctx context.Context, to hostKey, fresh bool, o *outgoing) (*conn, error) {
 	h, err := p.use(to)
 	if err != nil {
 		return nil, err
@@ -64,12 +69,17 @@ func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, e
 			return nil, ctx.Err()
 		}
 	}
+	// Slow readers that resume must not keep suspending each other.
+	if o.method == http.MethodGet && !o.resumes {
+		h.windows.makeRoom(p.now)
+	}
+	wide := h.windows.hasRoom()
 	for !fresh {
-		cn := h.takeIdle()
+		cn := h.takeIdle(wide)
 		if cn == nil {
 			break
 		}
-		if !probe || cn.alive() {
+		if o.idempotent || cn.alive() { // an idempotent request is repeated if the server has closed the connection
 			cn.reused = true
 			return cn, nil
 		}
@@ -85,24 +95,13 @@ func (p *pool) get(ctx context.Context, to hostKey, fresh, probe bool) (*conn, e
 		return nil, unavailable(to.addr, err)
 	}
 	cn := newConn(h, nc, p.cfg.IOTimeout)
-	if h.detached.Load() >= unlimitedDownloads {
+	if rtt, known := p.rtt(nc); known && rtt < distantRTT {
+		h.windows.isNear.Store(true)
+	}
+	if !wide {
 		cn.narrow()
 	}
 	return cn, nil
-}
-
-// The kernel lets the window of a connection grow to many MiB, and fills it when the reader pauses. Many paused downloads would use up the
-// machine's memory for TCP. So while a server has many open downloads, new connections get a fixed window, which is enough within a data center.
-const unlimitedDownloads, narrowWindowBytes = 32, 128 << 10
-
-func (cn *conn) narrow() {
-	nc := cn.nc
-	if secured, ok := nc.(*tls.Conn); ok {
-		nc = secured.NetConn()
-	}
-	if tcp, ok := nc.(*net.TCPConn); ok {
-		cn.isNarrow = tcp.SetReadBuffer(narrowWindowBytes) == nil
-	}
 }
 
 func (p *pool) use(to hostKey) (*host, error) {
@@ -132,21 +131,25 @@ func (h *host) unuse() {
 	h.mu.Unlock()
 }
 
-func (h *host) takeIdle() *conn {
+// takeIdle returns the idle connection that was used last, or nil. With wide it skips narrow connections to a distant server.
+func (h *host) takeIdle(wide bool) *conn {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	n := len(h.idle) - 1
+	for n >= 0 && wide && h.idle[n].isNarrow && !h.windows.isNear.Load() {
+		n--
+	}
 	if n < 0 {
 		return nil
 	}
 	cn := h.idle[n]
-	h.idle[n] = nil
-	h.idle = h.idle[:n]
+	h.idle = slices.Delete(h.idle, n, n+1)
 	return cn
 }
 
-// detach frees the slot of a connection that stays busy.
-func (h *host) detach(cn *conn) {
+// detach frees the slot of a connection that stays busy. p is nil if its download can't be suspended.
+func (h *host) detach(cn *conn, p *readState) {
+	h.windows.add(cn, p)
 	cn.detached = true
 	h.detached.Add(1)
 	<-h.slots
@@ -157,9 +160,10 @@ func (h *host) put(cn *conn, reusable bool) {
 	hasSlot := !cn.detached
 	if cn.detached = false; !hasSlot {
 		h.detached.Add(-1)
+		reusable = !h.windows.remove(cn) && reusable
 	}
 	// The kernel never widens such a window again, so the connection leaves with the crowd.
-	reusable = reusable && (!cn.isNarrow || h.detached.Load() >= unlimitedDownloads/2)
+	reusable = reusable && (!cn.isNarrow || h.detached.Load() >= wideDownloads/2)
 	h.mu.Lock()
 	h.users--
 	keep := reusable && !h.closed && len(h.idle) < cap(h.slots)

@@ -40,15 +40,20 @@ func (d *Download) Relay(to *net.TCPConn, n int64) (int64, error) {
 		}
 		return d.relayCopy(to, min(n, relayBytes))
 	}
-	if err := d.cn.touch(); err != nil {
-		return 0, d.fail(err)
-	}
 	n = min(n, d.left)
-	sent, err := zerocopy.Send(to, &io.LimitedReader{R: from, N: n})
-	d.left -= sent
+	sent, err := int64(0), d.cn.touch()
+	if err == nil {
+		sent, err = zerocopy.Send(to, &io.LimitedReader{R: from, N: n})
+	}
+	d.advance(sent)
 	switch {
 	case d.left == 0 && err == nil:
 		d.end(io.EOF, true)
+	case errors.Is(err, net.ErrClosed) && d.isSuspended():
+		if err = d.resume(); err != nil || sent > 0 {
+			return sent, err
+		}
+		return d.Relay(to, n)
 	case err == nil && sent < n:
 		return sent, d.fail(io.ErrUnexpectedEOF)
 	case errors.Is(err, syscall.EPIPE), isTimeout(err) && time.Now().Before(d.cn.deadline):
