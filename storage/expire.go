@@ -20,3 +20,16 @@ func (l *Log) Expire(lastAppend time.Time) error {
 	}
 	return v.SetReadOnly(CauseExpired, true)
 }
+
+// ExpireUnused is Expire for a volume that has never had a record, with or without a time to live. Such a volume is not old, so clients
+// may still write to it. Therefore it stays expired after a restart, until it is deleted.
+func (l *Log) ExpireUnused() error {
+	v := l.v
+	if l.End() != v.superblock.Length() || v.ColumnState() != nil || v.ReadOnly()&^CauseExpired != 0 {
+		return fmt.Errorf("volume %d: %w", v.id, ErrAlive)
+	}
+	if err := v.changeMeta(func(m *meta) bool { m.Unused = true; return true }); err != nil {
+		return err
+	}
+	return v.SetReadOnly(CauseExpired, true)
+}

@@ -33,6 +33,8 @@ type meta struct {
 	Version int `json:"version"`
 	// ReadOnly is the operator's mark.
 	ReadOnly bool `json:"readOnly,omitempty"`
+	// Unused is set by Log.ExpireUnused. It counts only while the log is empty.
+	Unused bool `json:"unused,omitempty"`
 	// Synced says that each `.idx` entry was written after a sync that covers its needle: the volume has only
 	// been open with SyncAlways. So entries that point at what is not there prove damage.
 	Synced bool `json:"synced,omitempty"`

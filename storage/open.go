@@ -226,6 +226,7 @@ func (r *recovery) readMeta(datLength int64) error {
 	v.marked.Store(m.Marked > 0)
 	v.content.Load().origin = r.origin() // nobody else knows the volume yet
 	v.readOnly.set(CauseOperator, m.ReadOnly)
+	v.readOnly.set(CauseExpired, m.Unused && datLength == v.superblock.Length())
 	if m.Clean == nil {
 		return nil
 	}

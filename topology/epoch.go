@@ -96,7 +96,7 @@ func (t *Tree) Syncing(key LayoutKey, pref Preference) bool {
 }
 
 func (v *volume) syncing(limitBytes uint64) bool {
-	if v.writable || !v.open || v.sealed || v.ending || len(v.copies) < max(len(v.members), v.layout.key.Placement.Copies()) {
+	if v.writable || !v.open || v.sealed || v.ending || v.withheld || len(v.copies) < max(len(v.members), v.layout.key.Placement.Copies()) {
 		return false
 	}
 	return !slices.ContainsFunc(v.copies, func(r *replica) bool {

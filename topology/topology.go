@@ -150,6 +150,7 @@ type Tree struct {
 	looks       int                // at servers, to find places: see TestWorkOfPlaces
 	volumes     map[blob.VolumeID]*volume
 	mortal      map[blob.VolumeID]*volume  // those of a ttl
+	unused      map[blob.VolumeID]*volume  // those whose first copy was never written to
 	strays      map[blob.VolumeID][]*stray // copies that are none of the volume of their id
 	columns     map[blob.VolumeID][]*column
 	histories   map[blob.VolumeID]*columnHistory
@@ -183,6 +184,7 @@ func New(cfg Config) *Tree {
 		onMachine:   map[string][]*node{},
 		volumes:     make(map[blob.VolumeID]*volume, cfg.Volumes),
 		mortal:      map[blob.VolumeID]*volume{},
+		unused:      map[blob.VolumeID]*volume{},
 		strays:      map[blob.VolumeID][]*stray{},
 		columns:     map[blob.VolumeID][]*column{},
 		histories:   map[blob.VolumeID]*columnHistory{},

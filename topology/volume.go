@@ -16,6 +16,7 @@ type volume struct {
 	crowded  bool // writable, and a copy is near the size limit
 	open     bool // may take blobs, as far as its copies can
 	ending   bool // its ttl is nearly over: see Age
+	withheld bool // see Tree.Withhold
 	older    bool // its only copy is older than last, or its last member is shorter than committed
 	sealed   bool // is Group.Sealed
 	// anyPlacement is Group.AnyPlacement.
@@ -84,7 +85,7 @@ func (v *volume) appendLocations(dst []*Location) []*Location {
 
 // health works out whether the volume may take blobs and whether it is near its limit.
 func (v *volume) health(limitBytes uint64) (writable, crowded bool) {
-	if !v.open || v.sealed || v.ending || len(v.copies) < max(len(v.members), v.layout.key.Placement.Copies()) {
+	if !v.open || v.sealed || v.ending || v.withheld || len(v.copies) < max(len(v.members), v.layout.key.Placement.Copies()) {
 		return false, false
 	}
 	for _, r := range v.copies {
@@ -127,6 +128,7 @@ func (t *Tree) settleState(v *volume) {
 	}
 	t.noteTrouble(v, v.findTrouble())
 	t.noteGarbage(v)
+	t.noteUnused(v)
 }
 
 // withdraw makes a volume unwritable for the time of a change to its copies; settleState ends it.
@@ -148,6 +150,7 @@ func (t *Tree) newVolume(id blob.VolumeID, key LayoutKey) *volume {
 func (t *Tree) dropVolume(v *volume) {
 	delete(t.volumes, v.id)
 	delete(t.mortal, v.id)
+	delete(t.unused, v.id)
 	delete(t.advanced, v.id)
 	delete(v.layout.syncing, v)
 	t.noteTrouble(v, Healthy)

@@ -33,7 +33,7 @@ func (a *Assignment) FID() blob.FileID {
 }
 
 // AssignTo takes keys for blobs in a volume that was picked before. The order matters: keys that are taken after a volume became known are
-// higher than all keys in that volume.
+// higher than all keys in that volume. After ErrReclaimed the caller picks another volume.
 func (al *Controller) AssignTo(target *topology.Target, count uint64) (Assignment, error) {
 	if err := al.recovery.StayClear(); err != nil {
 		return Assignment{}, err
@@ -41,6 +41,9 @@ func (al *Controller) AssignTo(target *topology.Target, count uint64) (Assignmen
 	first, err := al.keys.Take(count)
 	if err != nil {
 		return Assignment{}, err
+	}
+	if !al.assignments.note(target.ID, al.term.Now()) {
+		return Assignment{}, ErrReclaimed
 	}
 	al.term.Metrics.Assigned.Add(float64(count))
 	return Assignment{Target: target, first: first, cookie: al.cookies.next(), Count: count}, nil

@@ -19,7 +19,7 @@ func (al *Controller) growOnce(w Wish) (made int, err error) {
 	if al.term.Clock.Now().Before(last.retryAt) {
 		return 0, last.err
 	}
-	made, err = al.Grow(w.Key, w.Pref, 0)
+	made, err = al.growReclaiming(w)
 	if errors.Is(err, node.ErrOrder) {
 		pause := growPause
 		if last.err == nil { // a server may just have died, and the next try then goes to the others

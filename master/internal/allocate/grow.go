@@ -78,8 +78,7 @@ func (al *Controller) growIfNeeded(w Wish) error {
 
 // lacksServers reports whether a growth failed for lack of servers, or of free space on them.
 func lacksServers(err error) bool {
-	return errors.Is(err, topology.ErrNoFreeSlots) || errors.Is(err, topology.ErrCannotPlace) ||
-		errors.Is(err, topology.ErrUnknownDataCenter) || errors.Is(err, topology.ErrUnknownRack) ||
+	return lacksSlots(err) || errors.Is(err, topology.ErrUnknownDataCenter) || errors.Is(err, topology.ErrUnknownRack) ||
 		errors.Is(err, topology.ErrUnknownNode)
 }
 
@@ -109,6 +108,7 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 	if pref.IsZero() && count == 0 { // first, so that every disk is either among the choices or welcomed
 		defer al.recent.note(key, al.term.Now())()
 	}
+	defer al.running.begin()()
 	plans, err := al.reserve(key, pref, count)
 	if err != nil {
 		return 0, err
@@ -129,8 +129,13 @@ func (al *Controller) Grow(key topology.LayoutKey, pref topology.Preference, cou
 		}
 		for i := range r.Len() {
 			ids = append(ids, r.First+blob.VolumeID(i))
+			al.assignments.noteCreated(r.First + blob.VolumeID(i))
 		}
 	}
+	al.assignments.prune(al.term.Now(), func(id blob.VolumeID) bool {
+		_, exists := al.term.Machine.Volume(id)
+		return exists
+	})
 	errs := make([]error, len(ids))
 	async.Each(al.term.Clock, len(ids), func(i int) { errs[i] = al.makeVolume(plans[i], ids[i]) })
 	for _, err := range errs {

@@ -20,6 +20,7 @@ type Claims struct {
 	mu      sync.Mutex
 	opening int // proposals of new volumes in flight, whose ids are not known yet
 	ids     map[blob.VolumeID]struct{}
+	created map[blob.VolumeID]struct{} // see exclude
 }
 
 // Open announces a proposal of new volumes. The caller passes the ids of the created volumes to the returned function.
@@ -52,7 +53,23 @@ func (c *Claims) mayHave(id blob.VolumeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	_, has := c.ids[id]
-	return has || c.opening > 0
+	_, isCreated := c.created[id]
+	return has || c.opening > 0 && !isCreated
+}
+
+// exclude states that a volume has been created, and so belongs to no proposal in flight. Other growths then do not delay its deletion.
+func (c *Claims) exclude(id blob.VolumeID) (end func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.created == nil {
+		c.created = map[blob.VolumeID]struct{}{}
+	}
+	c.created[id] = struct{}{}
+	return func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.created, id)
+	}
 }
 
 // Gone remembers which members of a volume in deletion no longer have a copy.

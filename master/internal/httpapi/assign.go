@@ -78,12 +78,17 @@ func (h blobRoutes) assign(ctx *fasthttp.RequestCtx) (allocate.Assignment, error
 	if err != nil {
 		return allocate.Assignment{}, err
 	}
-	target, err := h.Allocate.Pick(w, !ctx.IsHead()) // HEAD changes nothing
-	if err = h.orSlowDown(err); err != nil {
-		h.noteFailure(ctx, w, err)
-		return allocate.Assignment{}, err
+	for {
+		target, err := h.Allocate.Pick(w, !ctx.IsHead()) // HEAD changes nothing
+		if err = h.orSlowDown(err); err != nil {
+			h.noteFailure(ctx, w, err)
+			return allocate.Assignment{}, err
+		}
+		a, err := h.Allocate.AssignTo(h.Allocate.Best(w, h.Allocate.Nearer(w, target), &allocate.Attempts{}), w.Count)
+		if !errors.Is(err, allocate.ErrReclaimed) {
+			return a, err
+		}
 	}
-	return h.Allocate.AssignTo(h.Allocate.Best(w, h.Allocate.Nearer(w, target), &allocate.Attempts{}), w.Count)
 }
 
 // serveStalled answers wire.PathStalled. The request has the parameters of an assign, plus the assigned volume and server. The leader probes

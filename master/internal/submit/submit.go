@@ -58,6 +58,10 @@ func (sb *Controller) PutBlob(w allocate.Wish, request *client.Request, args *fa
 		}
 		target = sb.allocate.Best(w, target, &tried)
 		a, err := sb.allocate.AssignTo(target, 1)
+		if errors.Is(err, allocate.ErrReclaimed) {
+			failed = err
+			continue
+		}
 		if err != nil {
 			return Submission{}, err
 		}

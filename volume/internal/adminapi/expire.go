@@ -36,6 +36,10 @@ func (s *handler) expire(order wire.ExpireVolume) error {
 	if r := s.node.Store.Member(id); r != nil && (!s.node.Leads(id) || !r.Look().InSync) {
 		return fmt.Errorf("volume %d: %w: this server is not its primary", order.ID, storage.ErrAlive)
 	}
+	if order.ModifiedAtSecond == wire.NeverWritten {
+		defer s.node.Changed() // if this leader fails, the next one must not assign file IDs here
+		return v.Exclusive((*storage.Log).ExpireUnused)
+	}
 	return v.Exclusive(func(l *storage.Log) error { return l.Expire(time.Unix(order.ModifiedAtSecond, 0)) })
 }
 
