@@ -16,6 +16,7 @@ import (
 	"weed/filer/store"
 	"weed/filer/store/storetest/memory"
 	"weed/internal/blob"
+	"weed/internal/meta/confirm"
 	"weed/internal/meta/kv/raw"
 )
 
@@ -92,6 +93,22 @@ func TestChunksThatAnotherFilerHasDeletedAreForgotten(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// withoutStandby is a store whose pending deletions may be undone by a failover.
+type withoutStandby struct{ store.Store }
+
+func (s withoutStandby) Drops(ctx context.Context, after string, limit int) ([]store.Drop, error) {
+	confirm.ReadsOf(ctx).Add(func(context.Context) error { return store.ErrUnavailable })
+	return s.Store.Drops(ctx, after, limit)
+}
+
+func TestChunksStayUntilTheStandbyHasTheirDeletion(t *testing.T) {
+	d, s := withDrops(t, 0, "1,0100000001")
+	d.owner.cfg.Store = withoutStandby{d.owner.cfg.Store}
+	if _, err := d.pass(t.Context()); !errors.Is(err, store.ErrUnavailable) || len(s.batches) > 0 {
+		t.Errorf("%v was deleted: %v", s.batches, err)
 	}
 }
 
