@@ -183,6 +183,11 @@ func TestCollections(t *testing.T) {
 	if names := files(t, v.Dir, "*.dat"); len(names) != 7 {
 		t.Errorf("%d volumes in 7 slots: %v", len(names), names)
 	}
+	for i := range 5 { // these take the slots of the volumes that have never had a file ID
+		if err := submit(t, m.URL(fmt.Sprint("/submit?collection=used", i)), "hello.txt", hello).Want(http.StatusCreated); err != nil {
+			t.Fatal(err)
+		}
+	}
 	a := submit(t, m.URL("/submit?collection=third"), "hello.txt", hello)
 	if !strings.Contains(string(a.Body), "No free volumes left!") &&
 		!strings.Contains(string(a.Body), "Cannot grow volume group! Not enough data node found!") {
