@@ -3,7 +3,10 @@
 package testcluster_test
 
 import (
+	"io"
+	"net"
 	"net/http"
+	"sync/atomic"
 	"testing"
 
 	"weed/internal/test/releases"
@@ -50,21 +53,59 @@ func TestEmptyMasterRestartsDuringTheUpgradeFrom070(t *testing.T) {
 	}
 }
 
-// The volume server reaches the master under a name, and the master advertises another address after its container was recreated.
+// An alias is an address that leads to a server, as the name of a container does.
+type alias struct {
+	addr string
+	to   atomic.Pointer[string]
+}
+
+func newAlias(t *testing.T, to string) *alias {
+	t.Helper()
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = ln.Close() })
+	a := &alias{addr: ln.Addr().String()}
+	a.to.Store(&to)
+	go func() {
+		for in, err := ln.Accept(); err == nil; in, err = ln.Accept() {
+			go a.forward(in)
+		}
+	}()
+	return a
+}
+
+// forward returns when either side has closed its connection.
+func (a *alias) forward(in net.Conn) {
+	defer in.Close()
+	out, err := net.Dial("tcp", *a.to.Load())
+	if err != nil {
+		return
+	}
+	go func() {
+		_, _ = io.Copy(out, in)
+		out.Close()
+	}()
+	_, _ = io.Copy(in, out)
+}
+
 func TestEmptyMasterWithTheSameNameAndANewAddress(t *testing.T) {
 	t.Parallel()
 	c := testcluster.New(t)
 	m := c.StartMaster()
+	name := newAlias(t, m.Addr)
 	for range 2 {
-		c.StartVolume()
+		c.StartVolume("-mserver=" + name.addr)
 	}
-	f, content := c.StartFiler(), noise(100_000)
+	f, content := c.StartFiler("-master="+name.addr), noise(100_000)
 	put := func(path string) {
 		testcluster.WaitFor(t, "a file is stored", func() error { return testcluster.Do(http.MethodPut, f.URL(path), content).Want(http.StatusCreated) })
 	}
 	put("/before?replication=001")
 	m.Kill()
-	m.Restart("-mdir="+t.TempDir(), "-ip=localhost", "-ip.bind=127.0.0.1")
+	name.to.Store(new(testcluster.FreeAddr(t)))
+	m.RestartAt(*name.to.Load(), "-mdir="+t.TempDir())
 	put("/after?replication=001&collection=new")
 	awaitAccepted(t, c.Volumes...)
 	waitForText(t, f, "/before", content)
