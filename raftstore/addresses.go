@@ -27,8 +27,11 @@ func readAddresses(dir, name string) ([]string, error) {
 	return strings.Fields(string(text)), err
 }
 
-func writeAddresses(dir, name string, addresses []string) error {
-	return vfs.Replace(vfs.OS, filepath.Join(dir, name), 0o640, []byte(strings.Join(addresses, "\n")+"\n"))
+// writeAddresses also works on a full disk, like the other writes of a start.
+func (d *disk) writeAddresses(dir, name string, addresses []string) error {
+	return d.reserve.Spend(func() error {
+		return vfs.Replace(vfs.OS, filepath.Join(dir, name), 0o640, []byte(strings.Join(addresses, "\n")+"\n"))
+	})
 }
 
 func removeAddresses(dir, name string) error {

@@ -53,7 +53,7 @@ func DetachOnDisk(dir string, logger *slog.Logger, machine DiskMachine, origin [
 
 // detach writes the origin last, so that an interrupted call can be repeated.
 func (d *disk) detach(dir string, found Remains, o origin) error {
-	err := errors.Join(writeAddresses(dir, forgottenName, append(slices.Clone(found.Members), found.ID)), removeAddresses(dir, formerName),
+	err := errors.Join(d.writeAddresses(dir, forgottenName, append(slices.Clone(found.Members), found.ID)), removeAddresses(dir, formerName),
 		d.setFounders([]string{hex.EncodeToString(o[:])}))
 	if err != nil {
 		return err

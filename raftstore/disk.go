@@ -47,6 +47,7 @@ type disk struct {
 	watched   *watchedLogs // under logs
 	snapshots raft.SnapshotStore
 	damage    func() error // of the log, since Open
+	reserve   *reserve.File
 	files     masterFiles  // below stable, logs and snapshots; zero with a DiskMachine
 	machine   StateMachine // says which format is needed; nil with a DiskMachine
 
@@ -101,7 +102,7 @@ func openDiskFor(dir string, machine StateMachine, logger hclog.Logger, readOnly
 	if bolt.bolt, err = openBolt(path, readOnly); err != nil {
 		return nil, fmt.Errorf("open raft log in %s: %w", dir, err)
 	}
-	d := &disk{stable: bolt, machine: machine, snapshots: snapshots, damage: bolt.Damage, files: masterFiles{bolt, snapshots}}
+	d := &disk{reserve: bolt.bolt.reserve, stable: bolt, machine: machine, snapshots: snapshots, damage: bolt.Damage, files: masterFiles{bolt, snapshots}}
 	if err = d.loadFormat(); err == nil && !found.complete && !readOnly {
 		err = bolt.completeSums(found)
 	}

@@ -31,6 +31,11 @@ func TestStartsOnFullDisk(t *testing.T) {
 		if err != nil {
 			t.Fatal(start, err)
 		}
+		if start == 1 { // it has a new address
+			if err := d.writeAddresses(dir, formerName, []string{"before:1"}); err != nil {
+				t.Fatal(err)
+			}
+		}
 		if start == 0 {
 			_ = os.WriteFile(filepath.Join(dir, "filler"), make([]byte, 16<<20), 0o600) // as much as fits
 		}

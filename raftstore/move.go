@@ -43,7 +43,7 @@ func (m *mover) load(owner string) (err error) {
 	}
 	if owner != "" && owner != m.cfg.ID && !slices.Contains(m.former, owner) {
 		m.former = append(m.former[max(len(m.former)+1-maxFormerAddresses, 0):], owner)
-		err = writeAddresses(m.cfg.Dir, formerName, m.former)
+		err = m.store.disk.writeAddresses(m.cfg.Dir, formerName, m.former)
 	}
 	m.unsettled.Store(len(m.former) > 0)
 	return err

@@ -124,7 +124,7 @@ func openOnDisk(cfg DiskConfig, machine DiskMachine) (_ *onDisk, _ *disk, err er
 	o.applied.Store(o.checkpoint().Meta.Index)
 	watched := &watchedLogs{LogStore: keptLog{o.log, o}}
 	return o, &disk{stable: closingStable{o.stable, o.log}, logs: watched, watched: watched, snapshots: checkpoints{o}, damage: o.log.Damage,
-		format: firstFormat}, nil
+		format: firstFormat, reserve: o.reserve}, nil
 }
 
 type closingStable struct {
