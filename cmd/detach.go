@@ -90,7 +90,7 @@ func (f *detachFlags) run(cmd *cobra.Command, dirs []string) (err error) {
 		}
 	}()
 	if err := f.survey(&copied, dirs, database != nil); errors.Is(err, detach.ErrInUse) {
-		return fmt.Errorf("%w: stop it first, and make sure that the directory is the copy", err)
+		return fmt.Errorf("%w, so it may be the original: check the path, and stop the server only if it is the copy", err)
 	} else if err != nil {
 		return err
 	}
@@ -103,7 +103,7 @@ func (f *detachFlags) run(cmd *cobra.Command, dirs []string) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := f.confirm(cmd, record, copied.Members); err != nil {
+	if err := f.confirm(cmd, record, &copied); err != nil {
 		return err
 	}
 	if err := copied.Detach(ctx, record, database, log); err != nil {
@@ -116,6 +116,9 @@ func (f *detachFlags) run(cmd *cobra.Command, dirs []string) (err error) {
 
 // survey reads the directories, and changes nothing.
 func (f *detachFlags) survey(copied *detach.Copy, dirs []string, hasDatabase bool) error {
+	if err := detach.CheckUnshared(dirs); err != nil {
+		return err
+	}
 	if f.disks != "" {
 		return surveyCopiedDisks(copied, dirs)
 	}
@@ -147,21 +150,17 @@ func surveyCopiedDisks(copied *detach.Copy, paths []string) error {
 	if set.IsNew() {
 		return errors.New("-disks: no directory has a store of weed server -disks: mount the disks, or correct the list")
 	}
-	for i, path := range paths {
-		if set.At(i) == "" {
-			return fmt.Errorf("-disks: %s can't be used: %s", path, set.Status(i).Reason)
-		}
+	if err := checkAllCopied(set, paths); err != nil {
+		return cli.BadValue("disks", err)
+	}
+	for _, path := range paths {
 		if err := copied.Add(path); err != nil && !errors.Is(err, detach.ErrNoData) { // a fast directory has only a master
 			return err
 		}
 	}
 	for _, seat := range set.Seats {
 		dir := set.SeatDir(seat)
-		if dir == "" && seat.Disk != "" { // the masters take new addresses only when all of them are there
-			return errors.New("-disks: the list lacks a disk that has a master and a copy of the metadata: name all disks, and the directories of " +
-				"-disks.metadata. If that disk is lost, replace it in the original, and copy the store again")
-		}
-		if dir == "" {
+		if dir == "" { // it has not got a disk yet
 			continue
 		}
 		if err := copied.Add(dir); err != nil && !errors.Is(err, detach.ErrNoData) { // a master that has just moved is empty
@@ -171,15 +170,39 @@ func surveyCopiedDisks(copied *detach.Copy, paths []string) error {
 	return nil
 }
 
-func (f *detachFlags) confirm(cmd *cobra.Command, record *detach.Record, members []string) error {
+// checkAllCopied refuses a list that lacks a disk, or that seems to include a disk of the original.
+func checkAllCopied(set *diskset.Set, paths []string) error {
+	var stayed, moved string
+	for i, path := range paths {
+		switch {
+		case set.At(i) == "":
+			return fmt.Errorf("%s can't be used: %s", path, set.Status(i).Reason)
+		case set.IsRelocated(i):
+			moved = path
+		default:
+			stayed = path
+		}
+	}
+	if missing := set.Removed(); len(missing) > 0 {
+		return fmt.Errorf("the list lacks a disk, which was at %s: name the copies of all disks, and of the directories of -disks.metadata. "+
+			"If that disk is lost, replace or forget it in the original, and copy the store again", missing[0].Path)
+	}
+	if stayed != "" && moved != "" {
+		return fmt.Errorf("%s has a new path, but %s is where the store last used it, and may be a disk of the original: name only copies, and "+
+			"give either all or none of them new paths", moved, stayed)
+	}
+	return nil
+}
+
+func (f *detachFlags) confirm(cmd *cobra.Command, record *detach.Record, copied *detach.Copy) error {
 	var text strings.Builder
-	for _, store := range record.Originals {
-		fmt.Fprintf(&text, "Original store:  %s\n", store)
+	if dirs := copied.Directories(); len(dirs) > 0 {
+		fmt.Fprintf(&text, "The copy is in %s.\n", strings.Join(dirs, ", "))
 	}
-	if len(members) > 0 {
-		fmt.Fprintf(&text, "Its masters:     %s\n", strings.Join(members, " "))
+	if before := copied.DetachedAs(); before != 0 && before != record.Store {
+		fmt.Fprintf(&text, "These directories were already detached, as the store %s. They get another id.\n", before)
 	}
-	text.WriteString("The copy becomes an independent store, without mirrors and targets of events. This can't be undone, so never do it to the original.\n")
+	text.WriteString("It becomes an independent store, without mirrors and targets of events. This can't be undone, so never do it to the original.\n")
 	if _, err := io.WriteString(cmd.OutOrStdout(), text.String()); err != nil || f.yes {
 		return err
 	}

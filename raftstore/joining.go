@@ -134,6 +134,10 @@ func (j *joiner) admission(ctx context.Context) (added bool, err error) {
 // strangerAt says what to do about a server of another cluster. A stranger at a former address is in the way, too: the other servers of this
 // store still know their former addresses, and must not be led there.
 func (j *joiner) strangerAt(r *admitReply) error {
+	if j.store.forgotten.addresses.Load() != nil {
+		return fmt.Errorf("%w: this %s is a detached copy, and all machines of a copy need the same store id: stop them, and run weed detach on "+
+			"each of them with one -store", otherCluster(r.ID), j.words.server)
+	}
 	if j.was != "" && !slices.Contains(j.peers, r.ID) {
 		return fmt.Errorf("another cluster runs at the former addresses of this one, %v: stop that cluster until this one has started and "+
 			"recorded its new addresses", r.Members)

@@ -231,3 +231,17 @@ func TestDetachedCopiesMayKeepTheirAddresses(t *testing.T) {
 		ns.agree(t, strings.Fields("a detached b"))
 	})
 }
+
+func TestCopiesWithDifferentOriginsNameTheRemedy(t *testing.T) {
+	inFakeTime(t, 3, func(t *testing.T, ns nodes) {
+		copies, _ := ns.filled(t).copies(t)
+		copies[:2].detach(t)
+		if err := Detach(copies[2].dir, slog.New(slog.DiscardHandler), new(journal), [16]byte{2}, func() error { return nil }); err != nil {
+			t.Fatal(err)
+		}
+		copies.start()
+		if _, err := copies[2].joiner.admission(t.Context()); err == nil || !strings.Contains(err.Error(), "weed detach") {
+			t.Errorf("the copy waits because of: %v", err)
+		}
+	})
+}

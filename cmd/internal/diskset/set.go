@@ -305,6 +305,12 @@ func (s *Set) At(i int) string {
 	return ""
 }
 
+// IsRelocated reports whether the layout on the disks has another path for the disk at the path with an ordinal.
+func (s *Set) IsRelocated(i int) bool {
+	stored, _ := latest(s.found) // Survey has reported that error
+	return stored != nil && cmp.Or(stored.disk(s.places[i].disk), &Disk{}).Path != s.places[i].path
+}
+
 // Path returns the path with an ordinal.
 func (s *Set) Path(i int) string { return s.places[i].path }
 

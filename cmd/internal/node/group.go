@@ -58,7 +58,7 @@ func (g *metadataGroup) during(ctx context.Context, logger *slog.Logger, run fun
 	}
 	g.cfg.Log, g.cfg.Dial = logger.With("group", "metadata"), g.dial
 	record, _ := detach.ReadRecord(g.cfg.Dir) // without it the metadata stays with the original's store, and the masters refuse it
-	g.cfg.Handover = record.Handover(g.cfg.Log)
+	g.cfg.Handover = record.Handover()
 	if g.member, err = group.Open(ctx, g.cfg); err != nil {
 		return errors.Join(err, ln.Close())
 	}

@@ -73,7 +73,7 @@ func OwnerOf(ctx context.Context, metadata store.Store) (clusterid.Line, error) 
 // The database may be the original's by mistake. So its servers get the chance to object before anything else changes.
 func (c *Copy) Detach(ctx context.Context, r *Record, database store.Store, log *slog.Logger) error {
 	if database != nil {
-		if err := filer.CheckUnused(ctx, database, r.Store.String(), log); err != nil {
+		if err := filer.CheckUnused(ctx, database, r.Store.String()); err != nil {
 			return err
 		}
 	}
@@ -81,7 +81,7 @@ func (c *Copy) Detach(ctx context.Context, r *Record, database store.Store, log 
 		return err
 	}
 	if database != nil {
-		if err := filer.Detach(ctx, database, r.Store.String(), log); err != nil {
+		if err := filer.Detach(ctx, database, r.Store.String()); err != nil {
 			return fmt.Errorf("detach the database: %w", err)
 		}
 	}
@@ -130,15 +130,15 @@ func detachMetadata(ctx context.Context, dir string, to clusterid.Line, log *slo
 	if err != nil {
 		return err
 	}
-	return errors.Join(filer.Detach(ctx, embedded, to.String(), log), embedded.Close())
+	return errors.Join(filer.Detach(ctx, embedded, to.String()), embedded.Close())
 }
 
 // Handover returns what the member of a metadata group needs at its start. r may be nil.
-func (r *Record) Handover(log *slog.Logger) *group.Handover {
+func (r *Record) Handover() *group.Handover {
 	if r == nil {
 		return nil
 	}
 	return &group.Handover{From: r.Originals, Run: func(ctx context.Context, metadata store.Store) error {
-		return filer.Detach(ctx, metadata, r.Store.String(), log)
+		return filer.Detach(ctx, metadata, r.Store.String())
 	}}
 }

@@ -31,9 +31,6 @@ var (
 
 // A Copy is the directories of one stopped machine. It keeps the directories of volumes locked until Close.
 type Copy struct {
-	// Members are the addresses of the masters and of the members of the metadata group, as the original has recorded them.
-	Members []string
-
 	all      []string // the directories that get a record
 	volumes  []roster.Finding
 	masters  []string
@@ -103,10 +100,6 @@ func (c *Copy) noteStores(stores ...clusterid.Line) {
 	}
 }
 
-func (c *Copy) noteMembers(members []string) {
-	c.Members = slices.Compact(slices.Sorted(slices.Values(append(c.Members, members...))))
-}
-
 func (c *Copy) addVolumes(dir string) (bool, error) {
 	f := roster.Look(vfs.OS, dir)
 	if f.Err != nil || !f.Used && f.Store == 0 {
@@ -131,7 +124,6 @@ func (c *Copy) addMaster(dir string) (bool, error) {
 	store, _ := clusterid.ParseLine([]byte(found.Store)) // a cluster may have no id yet
 	c.masters = append(c.masters, dir)
 	c.noteStores(store, clusterid.LineOf(found.Cluster))
-	c.noteMembers(found.Members)
 	return true, nil
 }
 
@@ -148,6 +140,17 @@ func (c *Copy) addMetadata(dir string) (bool, error) {
 	}
 	c.metadata = append(c.metadata, dir)
 	return true, nil
+}
+
+// Directories returns the absolute paths of the directories that are to change.
+func (c *Copy) Directories() []string { return c.all }
+
+// DetachedAs returns the store that an earlier run has made of the directories, or 0.
+func (c *Copy) DetachedAs() clusterid.Line {
+	if i := slices.IndexFunc(c.records, func(r *Record) bool { return !r.Unfinished }); i >= 0 {
+		return c.records[i].Store
+	}
+	return 0
 }
 
 // Close releases the directories.

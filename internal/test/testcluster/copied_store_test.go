@@ -165,6 +165,10 @@ func TestCopyOfDisks(t *testing.T) {
 	c.putObjects(original.s3, "/photos")
 	c.awaitWhole(original.seats()...)
 	staging := diskMachines{c.copyTo(newDiskMachines(t, 1).machines)}
+	mixed := "-disks=" + staging.all[0].dir + "/d{1...2}," + original.disk(3)
+	if out, code := weed(t, "detach", "-yes", mixed); code != 1 || !strings.Contains(out, "may be a disk of the original") {
+		t.Fatalf("detaching a disk of the original: exit code %d: %s", code, out)
+	}
 	c.restartAll()
 	c.awaitWhole(original.seats()...)
 
