@@ -42,7 +42,7 @@ const (
 
 	// PathVolumeExpire asks the primary of a volume whether all blobs in it have expired, so that it may be deleted:
 	// master -> volume server, POST ExpireVolume -> VolumeInfo. From then on the volume takes nothing. 409 if it was
-	// written to since, or its time is not over by the clock of the server.
+	// written to since, or its time is not over by the clock of the server. See also NeverWritten.
 	PathVolumeExpire = "/internal/volume/expire"
 
 	// PathVolumeVacuum has a copy compacted: master -> volume server, POST VacuumVolume -> VacuumStatus. It answers

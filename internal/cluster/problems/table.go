@@ -264,7 +264,7 @@ var table = []row{
 		then:    "Each server sees only the files and objects of its own store.",
 		details: []string{"If clients are to see the same everywhere, give all servers one store."}},
 	{kind: MetadataUnchecked, weight: Warning,
-		what:    "Files and objects may lack their data, after a restore, a database failover or a replacement of the masters.",
+		what:    "Files and objects may lack their data, after a restore, a copy, a database failover or a replacement of the masters.",
 		then:    "The store checks that by itself. The command does it now, and names what is lost.",
 		details: []string{"This metadata store has not been checked since: {subject}."},
 		command: "weed check"},

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"weed/internal/security/secret"
+	"weed/internal/test/testcert"
 	"weed/internal/wire"
 )
 
@@ -106,7 +107,7 @@ func TestMetricsFollowTheirCauses(t *testing.T) {
 		"blobs": meter.blobs, "damage": meter.damage, "files": meter.files, "buckets": meter.buckets,
 		"time": meter.time, "heartbeats": meter.heartbeats, "masters": meter.masters, "copies": meter.copies, "stores": meter.stores,
 		"group": meter.group, "events": meter.events, "backups": meter.backups, "shards": meter.shards, "sites": meter.sites,
-		"exposure": meter.exposure, "orphans": meter.orphans, "machine": meter.machine, "scrubs": meter.scrubs,
+		"exposure": meter.exposure, "orphans": meter.orphans, "machine": meter.machine, "scrubs": meter.scrubs, "certificates": meter.certificates,
 	}
 	var ran sync.Map
 	for name, cause := range causes {
@@ -128,6 +129,25 @@ func TestMetricsFollowTheirCauses(t *testing.T) {
 			}
 		}
 	})
+}
+
+// certificates gives the S3 port a certificate, so that the filer's port serves the metrics without TLS.
+func (m meter) certificates() {
+	const lifetime = 90 * 24 * time.Hour
+	end := time.Now().Add(lifetime / 2).Truncate(time.Second)
+	cert, err := testcert.WriteValid(m.TempDir(), end.Add(-lifetime), end)
+	if err != nil {
+		m.Fatal(err)
+	}
+	config := filepath.Join(m.TempDir(), "s3.json")
+	identities := `{"identities":[{"name":"a","credentials":[{"accessKey":"key","secretKey":"secret-key"}],"actions":["Admin"]}]}`
+	if err := os.WriteFile(config, []byte(identities), 0o600); err != nil {
+		m.Fatal(err)
+	}
+	c := New(m.T)
+	c.StartMaster()
+	f := c.StartFiler("-s3", "-s3.config="+config, "-s3.port="+portOf(FreeAddr(m.T)), "-s3.cert="+cert.CertFile, "-s3.key="+cert.KeyFile)
+	m.shows(f, figures{"certificate_expiry_timestamp_seconds": exactly(end.Unix()), "certificate_lifetime_seconds": exactly(int64(lifetime.Seconds()))})
 }
 
 // grow makes volumes as soon as the master knows enough servers.
