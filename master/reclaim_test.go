@@ -66,35 +66,45 @@ func volumeOfFID(t testing.TB, fid string) uint32 {
 }
 
 func TestUnusedVolumesGiveUpTheirSlots(t *testing.T) {
-	for _, parameter := range []string{"ttl=%dh", "collection=c%d"} {
-		const slots = 60
-		f := start(t, func(c *Config) { c.Pulse = time.Minute })
-		s := f.reclaimServer(slots)
-		var assigned []uint32
-		for i := range slots { // no blob is written, so only its file ID protects a volume
-			assigned = append(assigned, volumeOfFID(t, f.assign("?"+fmt.Sprintf(parameter, i+1)).FID))
-			s.reportEmpty()
-		}
-		f.pass(9*time.Minute, s.volumeServer)
-		f.get("/dir/assign").want(t, 404, "No free volumes left!")
-		for _, id := range assigned {
-			if _, held := s.copies()[id]; !held {
-				t.Fatalf("volume %d was deleted after it got a file ID", id)
-			}
-		}
-
-		written := s.copies()[assigned[0]]
-		written.SizeBytes, written.FileCount = 48, 1
-		s.set(written)
-		f.assign("?" + fmt.Sprintf(parameter, 2))
-		f.pass(2*time.Minute, s.volumeServer)
-		f.assign("")
-		for i, id := range assigned {
-			if _, held := s.copies()[id]; held == (i == 2) {
-				t.Errorf("volume number %d is held: %t", i, held)
-			}
+	const slots = 60
+	f := start(t, func(c *Config) { c.Pulse = time.Minute })
+	s := f.reclaimServer(slots)
+	var assigned []uint32
+	for i := range slots { // no blob is written, so only its file ID protects a volume
+		assigned = append(assigned, volumeOfFID(t, f.assign("?"+fmt.Sprintf("ttl=%dh", i+1)).FID))
+		s.reportEmpty()
+	}
+	f.pass(9*time.Minute, s.volumeServer)
+	f.get("/dir/assign").want(t, 404, "No free volumes left!")
+	for _, id := range assigned {
+		if _, held := s.copies()[id]; !held {
+			t.Fatalf("volume %d was deleted after it got a file ID", id)
 		}
 	}
+
+	written := s.copies()[assigned[0]]
+	written.SizeBytes, written.FileCount = 48, 1
+	s.set(written)
+	f.assign("?" + fmt.Sprintf("ttl=%dh", 2))
+	f.pass(2*time.Minute, s.volumeServer)
+	f.assign("")
+	for i, id := range assigned {
+		if _, held := s.copies()[id]; held == (i == 2) {
+			t.Errorf("volume number %d is held: %t", i, held)
+		}
+	}
+}
+
+func TestAnotherCollectionKeepsItsLastVolume(t *testing.T) {
+	f := start(t, nil)
+	s := f.reclaimServer(2)
+	f.post("/vol/grow?count=2&collection=prepared").want(t, 200, "")
+	s.reportEmpty()
+	f.warmUp(s.volumeServer)
+	f.assign("?ttl=1h")
+	s.reportEmpty()
+	f.get("/dir/assign?ttl=2h").want(t, 404, "No free volumes left!")
+	f.assign("?collection=prepared")
 }
 
 func TestReclaimFreesSlotsOnlyWhereThatHelps(t *testing.T) {
@@ -136,10 +146,10 @@ func TestVolumeStaysUnlessItsPrimaryHasClosedIt(t *testing.T) {
 func TestNewLeaderWaitsBeforeItReclaims(t *testing.T) {
 	f := start(t, func(c *Config) { c.Pulse = time.Minute })
 	s := f.reclaimServer(1)
-	s.set(volumeInfo(5, "earlier", nil))
+	s.set(volumeInfo(5, "", nil))
 	s.reportEmpty()
 	f.pass(9*time.Minute, s.volumeServer)
-	f.get("/dir/assign").want(t, 404, "")
+	f.get("/dir/assign?ttl=1h").want(t, 404, "")
 	f.pass(2*time.Minute, s.volumeServer)
-	f.assign("")
+	f.assign("?ttl=1h")
 }

@@ -56,11 +56,9 @@ func (t *Tree) Reclaimable(key LayoutKey, pref Preference, allowed func(blob.Vol
 		return nil
 	}
 	candidates := map[*node][]*volume{}
-	for id, v := range t.unused {
-		if t.isReclaimable(v) && allowed(id) {
-			for _, r := range v.copies {
-				candidates[r.node] = append(candidates[r.node], v)
-			}
+	for _, v := range t.reclaimableFor(key.Collection, allowed) {
+		for _, r := range v.copies {
+			candidates[r.node] = append(candidates[r.node], v)
 		}
 	}
 	// Place the new volume as if all candidates were gone.
@@ -81,6 +79,26 @@ func (t *Tree) Reclaimable(key LayoutKey, pref Preference, allowed func(blob.Vol
 		}
 	}
 	return chosen
+}
+
+// reclaimableFor returns the volumes that a write to a collection may displace. Each layout of another collection keeps a writable volume,
+// so that the writers of one collection can't take the last volume of another.
+func (t *Tree) reclaimableFor(collection string, allowed func(blob.VolumeID) bool) (all []*volume) {
+	ofOthers := map[*layout][]*volume{}
+	for id, v := range t.unused {
+		switch {
+		case !t.isReclaimable(v) || !allowed(id):
+		case v.writable && v.layout.key.Collection != collection:
+			ofOthers[v.layout] = append(ofOthers[v.layout], v)
+		default:
+			all = append(all, v)
+		}
+	}
+	for l, volumes := range ofOthers {
+		slices.SortFunc(volumes, byNeed)
+		all = append(all, volumes[:min(len(volumes), l.writables-1)]...)
+	}
+	return all
 }
 
 // byNeed orders spare volumes before the active volumes of their layouts, and older volumes before newer ones.
