@@ -33,7 +33,7 @@ func TestHangupReloadsIdentities(t *testing.T) {
 			if err := secret.Write(secretFile, secret.New()); err != nil {
 				t.Fatal(err)
 			}
-			flags := append(s.flags, "-s3.config="+config, "-secretFile="+secretFile, fmt.Sprint("-volume.port=", volumePort))
+			flags := append(slices.Clone(s.flags), "-s3.config="+config, "-secretFile="+secretFile, fmt.Sprint("-volume.port=", volumePort))
 			flags = slices.Delete(flags, 4, 5) // the port of newS3Store
 			if layout == "disks" {
 				for _, disk := range []string{"d1", "d2", "d3"} {

@@ -57,7 +57,7 @@ func checkDetached(ctx context.Context, flags *pflag.FlagSet, peers *trust.Trust
 		})
 	}
 	probes.Wait()
-	return errors.Join(append(errs, c.Close())...)
+	return errors.Join(errors.Join(errs...), c.Close())
 }
 
 func originalPeerError(address string) error {

@@ -35,7 +35,7 @@ func Preserve(work func() error, trees ...Tree) error {
 		if err != nil { // work meets the same error, and explains it better
 			continue
 		}
-		defer s.root.Close()
+		defer func() { _ = s.root.Close() }() // it is only a handle of the directory
 		snapshots = append(snapshots, s)
 	}
 	errs := []error{work()}
@@ -178,7 +178,7 @@ func (s *snapshot) change(name string, now, want attributes) error {
 	if err != nil {
 		return err
 	}
-	defer f.Close()
+	defer func() { _ = f.Close() }() // nothing is written to it
 	info, err := f.Stat()
 	if err != nil {
 		return err
