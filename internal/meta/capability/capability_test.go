@@ -15,7 +15,9 @@ import (
 // able has every capability.
 type able struct{ *forward.Client }
 
-func (able) Register(prometheus.Registerer) {}
+func (able) Register(prometheus.Registerer)          {}
+func (able) Risks(context.Context) ([]string, error) { return nil, nil }
+func (able) Timeline(context.Context) (int64, error) { return 1, nil }
 
 type (
 	embedding struct{ store.Store }

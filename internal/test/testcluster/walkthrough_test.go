@@ -183,7 +183,7 @@ func TestCollections(t *testing.T) {
 	if names := files(t, v.Dir, "*.dat"); len(names) != 7 {
 		t.Errorf("%d volumes in 7 slots: %v", len(names), names)
 	}
-	for i := range 5 { // these take the slots of the volumes that have never had a file ID
+	for i := range 4 { // these take the slots of the unused volumes of "more", which keeps one
 		if err := submit(t, m.URL(fmt.Sprint("/submit?collection=used", i)), "hello.txt", hello).Want(http.StatusCreated); err != nil {
 			t.Fatal(err)
 		}
