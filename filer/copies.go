@@ -30,7 +30,8 @@ func (r *storeReporter) isAlone(ctx context.Context) (bool, error) {
 		return errors.Is(err, client.ErrNoStores) || ok && status.Status < 500, nil
 	}
 	for _, s := range known.Stores {
-		other := slices.IndexFunc(s.UsedBy, func(server string) bool { return server != r.Server })
+		servers := slices.Concat(s.UsedBy, s.Awaited)
+		other := slices.IndexFunc(servers, func(server string) bool { return server != r.Server })
 		if s.ID != r.report.ID || other < 0 {
 			continue
 		}
@@ -38,7 +39,7 @@ func (r *storeReporter) isAlone(ctx context.Context) (bool, error) {
 			r.sharedSince = time.Now()
 		}
 		if time.Since(r.sharedSince) > copyTimeout {
-			return false, &clusterid.CopyError{Of: s.UsedBy[other]}
+			return false, &clusterid.CopyError{Of: servers[other]}
 		}
 		return false, nil
 	}

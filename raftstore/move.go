@@ -45,7 +45,7 @@ func (m *mover) load(owner string) (err error) {
 		m.former = append(m.former[max(len(m.former)+1-maxFormerAddresses, 0):], owner)
 		err = m.store.disk.writeAddresses(m.cfg.Dir, formerName, m.former)
 	}
-	m.unsettled.Store(len(m.former) > 0)
+	m.unsettled.Store(slices.ContainsFunc(m.former, func(former string) bool { return !slices.Contains(m.cfg.Seat.Addresses, former) }))
 	return err
 }
 
@@ -69,7 +69,7 @@ func (m *mover) whenVerified(ctx context.Context, members []string, start func()
 		close(m.verified)
 		start()
 		m.store.announce()
-		if m.store.onDisk == nil { // the owner of a StateMachine confirms the move, after it has reviewed its records
+		if m.store.onDisk == nil && m.unsettled.Load() { // the owner of a StateMachine confirms the move, after it has reviewed its records
 			return
 		}
 		if err := m.store.ConfirmMove(); err != nil {

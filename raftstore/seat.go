@@ -37,6 +37,8 @@ type Seat struct {
 	Fast bool
 	// Contacts are servers that may be members, although they are not among the peers.
 	Contacts []string
+	// Addresses are all addresses that the seats of this machine can have. A change between them does not count for Store.Moved.
+	Addresses []string
 }
 
 const (

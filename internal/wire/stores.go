@@ -166,6 +166,8 @@ type StoreStatus struct {
 	Degraded string   `json:"degraded,omitempty"`
 	Unsound  []string `json:"unsound,omitempty"` // as in StoreReport
 	UsedBy   []string `json:"usedBy"`            // the servers that run with it
+	// Awaited are servers that have used the store before, and may not have reported to a new leader yet. Releases up to 0.8.0 don't send it.
+	Awaited []string `json:"awaited,omitempty"`
 
 	BeforeStripes bool `json:"beforeStripes,omitempty"` // as in StoreReport
 	Paused        bool `json:"paused,omitempty"`        // as in StoreReport

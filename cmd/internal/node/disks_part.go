@@ -80,6 +80,9 @@ func (p *diskPlan) runSeat(ctx context.Context, me *supervisor.Part, parent *chi
 		supervisor.SayRetired(parent)
 		stop()
 	})}
+	for number := range diskset.ManySeats { // weed recover renumbers the seats, and -peers gives the first seat another port
+		seat.Addresses = append(seat.Addresses, p.advertise(FirstSeatPort(p.command.Flags())+number))
+	}
 	m, port, dir := p.master, p.seatPort(me.Seat.Number), filepath.Join(p.pathAt(me.Ordinal), me.Seat.Dir)
 	if !m.NeverVotes {
 		seat.Name = me.Seat.Name

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"weed/internal/test/testcluster"
+	"weed/internal/wire"
 )
 
 const copyRefused = "run weed detach on each of its machines"
@@ -310,7 +311,17 @@ func TestCopiesOfSeparateServers(t *testing.T) {
 	wantExit(copyRefused, "master", "-mdir="+masterDir)
 	wantExit(copyRefused, "volume", "-dir="+volumeDir, "-master="+m.Addr)
 	wantExit(copyRefused, "volume", "-dir="+volumeDir, "-master="+testcluster.FreeAddr(t))
-	wantExit(copyRefused, "filer", "-dir="+filerDir, "-master="+m.Addr)
+	// The copy reports to a new leader before the original does.
+	f.Pause()
+	m.Term()
+	m.Restart()
+	at := testcluster.FreeAddr(t)
+	early := testcluster.Start(t, "filer", "-dir="+filerDir, "-master="+m.Addr, "-port="+portIn(at))
+	waitForText(t, m, wire.PathStores, at)
+	f.Resume()
+	if code := early.Wait(); code != 1 || !strings.Contains(early.Log(), copyRefused) {
+		t.Errorf("the copy of the filer: exit code %d", code)
+	}
 
 	id := detachCopy(t, "-dir="+masterDir)
 	detachCopy(t, "-dir="+volumeDir, "-store="+id)

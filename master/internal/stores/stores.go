@@ -264,7 +264,23 @@ func (c *Controller) Status() wire.Stores {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.review()
-	return wire.Stores{Stores: c.list(), Warnings: c.warnings}
+	return wire.Stores{Stores: c.withAwaited(c.list()), Warnings: c.warnings}
+}
+
+// withAwaited adds the recorded servers that a new leader has not heard from.
+func (c *Controller) withAwaited(all []wire.StoreStatus) []wire.StoreStatus {
+	if c.term.Now().Sub(c.term.Started) >= silence {
+		return all
+	}
+	for i := range all {
+		record, _ := c.book.table.Get(all[i].ID)
+		for _, server := range record.Servers {
+			if !slices.Contains(all[i].UsedBy, server) {
+				all[i].Awaited = append(all[i].Awaited, server)
+			}
+		}
+	}
+	return all
 }
 
 // Defaults returns the default replications that running filers and gateways have of their own, each with one of these servers.
