@@ -199,10 +199,16 @@ func (f *detachFlags) confirm(cmd *cobra.Command, record *detach.Record, copied 
 	if dirs := copied.Directories(); len(dirs) > 0 {
 		fmt.Fprintf(&text, "The copy is in %s.\n", strings.Join(dirs, ", "))
 	}
-	if before := copied.DetachedAs(); before != 0 && before != record.Store {
+	before := copied.DetachedAs()
+	if before != 0 && before != record.Store {
 		fmt.Fprintf(&text, "These directories were already detached, as the store %s. They get another id.\n", before)
 	}
-	text.WriteString("It becomes an independent store, without mirrors and targets of events. This can't be undone, so never do it to the original.\n")
+	if before == record.Store {
+		fmt.Fprintf(&text, "It is already the store %s, and keeps its id. If it is a copy of that store, run weed detach without -store to separate them. ", before)
+	} else {
+		text.WriteString("It becomes an independent store, without mirrors and targets of events. ")
+	}
+	text.WriteString("This can't be undone, so never do it to the original.\n")
 	if _, err := io.WriteString(cmd.OutOrStdout(), text.String()); err != nil || f.yes {
 		return err
 	}

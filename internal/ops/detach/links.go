@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 
 	"weed/internal/disk/roster"
@@ -87,5 +88,6 @@ func checkLinks(dir string, named []string) error {
 
 // isChangedInPlace reports whether a name is that of a file or a directory into which a server writes.
 func isChangedInPlace(name string) bool {
-	return slices.Contains([]string{"master", "filer", "raft"}, name) || slices.Contains([]string{".dat", ".idx", ".db"}, filepath.Ext(name))
+	return slices.Contains([]string{"master", "filer", "raft"}, name) || strings.HasPrefix(name, "member-") ||
+		slices.Contains([]string{".dat", ".idx", ".db"}, filepath.Ext(name))
 }

@@ -11,7 +11,8 @@ import (
 func TestCopiesThatShareFilesAreRefused(t *testing.T) {
 	original, fast := volumeDir(t, 7), t.TempDir()
 	link, linkedFiler, hardLinked, selfLinked := filepath.Join(t.TempDir(), "link"), volumeDir(t, 7), volumeDir(t, 7), volumeDir(t, 7)
-	err := errors.Join(os.Symlink(original, link), os.Symlink(fast, filepath.Join(linkedFiler, "filer")),
+	linkedMember := volumeDir(t, 7)
+	err := errors.Join(os.Symlink(original, link), os.Symlink(fast, filepath.Join(linkedFiler, "filer")), os.Symlink(fast, filepath.Join(linkedMember, "member-a")),
 		os.Link(filepath.Join(original, "1.dat"), filepath.Join(hardLinked, "2.dat")), os.Link(filepath.Join(selfLinked, "1.dat"), filepath.Join(selfLinked, "2.dat")))
 	if err != nil {
 		t.Fatal(err)
@@ -24,6 +25,7 @@ func TestCopiesThatShareFilesAreRefused(t *testing.T) {
 		{[]string{link + "/"}, "is a symbolic link"},
 		{[]string{linkedFiler}, "filer is a symbolic link"},
 		{[]string{linkedFiler, fast}, ""},
+		{[]string{linkedMember}, "member-a is a symbolic link"},
 		{[]string{hardLinked}, "2.dat has a hard link"},
 		{[]string{selfLinked}, ""},
 	} {
